@@ -57,7 +57,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A deployment waits"
-          description: "Run: aether app deployment list"
+          description: "Run: aether app history"
       - alert: AetherBackupFailing
         expr: max(aether_backup_failing{job="aether"}) == 1
         for: 15m

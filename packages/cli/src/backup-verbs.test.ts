@@ -68,6 +68,7 @@ class Member {
 
   #read(path: string): object {
     if (path.startsWith("/v1/serving")) return { outages: this.#listOutages() };
+    if (path.startsWith("/v1/names")) return { names: [] };
     if (path.startsWith("/v1/volume-jobs/")) return { ...this.job, jobs: [this.job] };
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
     const volumes = parts.map((part) => ({ ...part, restorePlan }));

@@ -13,7 +13,6 @@ import { nodeCommands } from "./node/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import { signerCommands } from "./signers/commands.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
-import { commandsByMachine } from "../metal/machine/commands.ts";
 import { nodeBootstrapCommand } from "../bundles/bootstrap/commands.ts";
 import { sinkCommands, sinkGroup } from "../sites/audit-sink/commands.ts";
 import { replaceCommands } from "./replace/commands.ts";
@@ -33,7 +32,17 @@ export const cluster: Domain = {
     { path: ["cluster", "host"], summary: "Your own machines, which the cluster file lists" },
     { path: ["cloud"], summary: "Check cloud accounts and find forgotten machines" },
     { path: ["setting"], summary: "Versioned values, replicated to every member" },
-    { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
+    {
+      path: ["backup"],
+      summary: "Back up and restore your data, or the cluster's own state",
+      firstExamples: [
+        { line: "aether volume list", about: "your data: each volume, with its last backup" },
+        { line: "aether app backup list shop", about: "the backups of an application's data" },
+        { line: "aether app backup create shop", about: "back that data up now" },
+        { line: "aether app restore shop", about: "bring it back; beside the original with --as" },
+      ],
+      commandsTitle: "Commands for the cluster's state, which holds no data of volumes",
+    },
     { path: ["cluster", "audit"], summary: "Verify that the log was not altered, and send it to sinks" },
     sinkGroup,
   ],
@@ -46,7 +55,6 @@ export const cluster: Domain = {
     ...signerCommands,
     ...nodeCommands,
     nodeBootstrapCommand,
-    ...commandsByMachine(nodeCommands),
     inventoryCommand,
     ...tokenCommands,
     ...agentCommands,

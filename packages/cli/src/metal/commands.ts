@@ -9,5 +9,5 @@ export const metal: Domain = {
   heading: "Metal",
   groups: [...machineGroups, ...fleetFileGroups, ...imageGroups, labGroup],
   commands: [...machineCommands, ...hostKeyCommands, ...fleetFileCommands, ...imageCommands, ...labCommands],
-  completion: { kinds: ["machine", "class", "profile", "disk-policy", "network"], load: () => import("./completion.ts") },
+  completion: { kinds: ["machine", "fleet-object"], load: () => import("./completion.ts") },
 };

@@ -15,11 +15,12 @@ export const sources: Domain = {
       summary: "Write what the cluster has as files",
       about:
         "Applying them changes nothing. Artifacts and secrets are named, not exported.\n" +
-        "Without OBJECT and --to it prints what `aether fleet export` prints.",
+        "Without OBJECT and --to it prints pools and the objects for machines.",
       examples: [
         { line: "aether export --to live/", about: "all objects, and the cluster's own file" },
         { line: "aether export workload/web", about: "its workload file" },
         { line: "aether export application/shop", about: "its blueprint" },
+        { line: "aether export --format nix", about: "the fleet file, as an attribute set" },
       ],
       args: [{ name: "object", about: "KIND/NAME", optional: true }],
       flags: [file("to", "DIR", "write the files into this folder"), ...fleetExportFlags],

@@ -1,4 +1,4 @@
-/** `aether export`. Without an object and --to it is `aether fleet export`. */
+/** `aether export`. Without an object and --to it prints the fleet file. */
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import * as Schema from "effect/Schema";
@@ -22,12 +22,12 @@ export const run: Run = async (call, shell) => {
   const folder = call.text("to");
   if (id === undefined && folder === undefined) {
     const code = await exportFleet(call, shell);
-    if (shell.errIsTerminal && !call.switched("cluster") && !call.switched("schema"))
+    if (shell.errIsTerminal && !call.switched("schema"))
       shell.err("note: these are only pools and the objects for machines; for all: aether export --to DIR\n");
     return code;
   }
-  if (call.text("format") !== undefined || call.switched("cluster") || call.switched("schema"))
-    throw usage("--format, --cluster and --schema are for the fleet's file alone", "leave them out");
+  if (call.text("format") !== undefined || call.switched("schema"))
+    throw usage("--format and --schema are for the fleet's file alone", "leave them out");
   if (id !== undefined && !Schema.is(ObjectId)(id))
     throw usage(`${JSON.stringify(id)} is not KIND/NAME`, "for example workload/web or application/shop; for all: --to DIR");
   const read = (connection: Connection) => readExport(connection, id, { passwordsApart: folder !== undefined });

@@ -8,7 +8,7 @@ import { shellWord } from "../text/words.ts";
 
 export const view: View = {
   One: ({ id }) => (
-    <InstancePage way="terminal" id={id} command={(instance) => `aether shell ${shellWord(instance)}`}>
+    <InstancePage way="terminal" id={id} command={(instance) => `aether exec ${shellWord(instance)}`}>
       {(instance) => (
         <Live
           key={instance.name}

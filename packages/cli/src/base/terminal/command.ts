@@ -120,6 +120,10 @@ export interface Group {
   readonly path: readonly string[];
   readonly heading?: string;
   readonly summary: string;
+  /** Commands of other groups that people look for here. Help shows them first. */
+  readonly firstExamples?: readonly Example[];
+  /** Says what its own commands are for, in contrast to those. */
+  readonly commandsTitle?: string;
 }
 
 /** The same command under a second path. Its code sees the first one. */

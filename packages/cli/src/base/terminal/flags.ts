@@ -42,3 +42,5 @@ export const profileFlags: readonly Flag[] = [
   { name: "max-memory", kind: "text", placeholder: "SIZE", about: "the same for memory: 16GiB" },
   { name: "max-disk", kind: "text", placeholder: "SIZE", about: "the same for disk space: 500GB" },
 ];
+
+export const nodeOrMachine: Argument = { ...nodeArgument, about: "a node, or its machine" };

@@ -4,13 +4,24 @@ import { listHeadings } from "./headings.ts";
 import { nextWords } from "./parse.ts";
 
 const opening = "Aether runs applications on fleets of machines, from one replicated event log.";
-const firstSteps = [
-  ["aether cluster bootstrap", "make a cluster on this computer"],
-  ["aether init", "write a small application"],
-  ["aether deploy", "release it; prints its URL"],
-  ["aether logs hello", "read its output"],
+const everyWeek: Entries = [
+  ["aether deploy", "release the Compose file or blueprint in this folder"],
+  ["aether app list", "what runs, and at which addresses"],
+  ["aether app rollback shop", "go back to the release before"],
+  ["aether logs shop/web", "read a service's output"],
+  ["aether exec shop/db", "open a shell in it"],
+  ["aether secret set shop/key -", "store a secret, or change it"],
+  ["aether health", "what needs attention"],
+  ["aether why shop", "why it is down, and what to do"],
+  ["aether app backup list shop", "the backups of its data"],
+  ["aether app restore shop", "bring its data back"],
+  ["aether node list", "the machines"],
   ["aether dashboard", "see it all in a browser"],
-] as const;
+];
+const firstSteps: Entries = [
+  ["aether cluster bootstrap", "make a cluster on this computer"],
+  ["aether init", "write a small application, for aether deploy"],
+];
 
 /** Help for a command, a group or, with an empty path, for `aether` itself. */
 export function renderHelp(path: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): string {
@@ -61,15 +72,19 @@ function commandHelp(command: CommandSpec, below: Entries): string {
 
 function groupHelp(path: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): string {
   const group = groups.find((candidate) => candidate.path.join(" ") === path.join(" "));
-  const below = commands.filter((command) => command.hidden !== true && path.every((word, at) => command.path[at] === word));
-  const examples =
-    path.length === 0 ? firstSteps : below.flatMap((c) => c.examples.slice(0, 1)).map((e) => [e.line, e.about] as const);
   const prefix = ["aether", ...path].join(" ");
   const entries = entriesBelow(path, commands, groups);
+  const parts =
+    path.length === 0
+      ? [
+          section("Every week", everyWeek),
+          section("First steps", firstSteps),
+          ...byDomain(entries, listHeadings(commands, groups)),
+        ]
+      : [section("Examples", examplesBelow(path, commands, group)), section(group?.commandsTitle ?? "Commands", entries)];
   return [
     `${group === undefined ? opening : `${group.summary}.`}\n`,
-    section("Examples", examples),
-    ...(path.length === 0 ? byDomain(entries, listHeadings(commands, groups)) : [section("Commands", entries)]),
+    ...parts,
     section(
       "For every command",
       globalFlags.map((flag) => [titleOfFlag(flag), flag.about] as const),
@@ -78,6 +93,12 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
   ]
     .filter((part) => part !== "")
     .join("\n");
+}
+
+function examplesBelow(path: readonly string[], commands: readonly CommandSpec[], group: Group | undefined): Entries {
+  const below = commands.filter((command) => command.hidden !== true && path.every((word, at) => command.path[at] === word));
+  const examples = [...(group?.firstExamples ?? []), ...below.flatMap((command) => command.examples.slice(0, 1))];
+  return examples.map(({ line, about }) => [line, about]);
 }
 
 function byDomain(entries: Entries, headings: ReturnType<typeof listHeadings>): readonly string[] {

@@ -4,7 +4,7 @@ const meant = (line: string): string => `did you mean: ${line}`;
 const listing = meant("aether workload list");
 const showing = meant("aether workload show WORKLOAD");
 const removing = meant("aether workload remove WORKLOAD, or: aether app remove NAME");
-const terminal = "for a terminal: aether shell WORKLOAD";
+const terminal = "for a terminal: aether exec WORKLOAD";
 
 const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["ps, ls, list, get, pods, containers, alloc, allocs", listing],
@@ -30,13 +30,14 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["thresholds remove, thresholds unset", meant("aether alert threshold remove METRIC")],
   ["rollout undo, revert, job revert", meant("aether app rollback NAME")],
   [
-    "workload rollback, workload snapshot rollback, workload snapshot revert",
-    meant("aether workload revert WORKLOAD SNAPSHOT, or: aether app rollback NAME"),
+    "workload revert, workload rollback, workload snapshot rollback, workload snapshot revert",
+    meant("aether workload restore WORKLOAD --snapshot NAME, or: aether app rollback NAME"),
   ],
   ["app snapshot", "only volumes and machines have snapshots; for all of its volumes at once: aether app backup create NAME"],
   ["volume revert, volume rollback", meant("aether volume restore VOLUME --snapshot NAME")],
   ["snapshot", meant("aether workload snapshot, or: aether volume snapshot create VOLUME")],
-  ["ssh, console, attach, sh, bash, workload shell, exec -it, exec -ti", terminal],
+  ["shell, ssh, console, attach, sh, bash, workload shell", terminal],
+  ["exec -it, exec -ti", meant("--terminal")],
   ["workload exec, alloc exec", meant("aether exec WORKLOAD -- COMMAND")],
   ["log, workload logs, alloc logs, job logs", meant("aether logs WORKLOAD")],
   ["app logs, app log, service logs", meant("aether logs APPLICATION/SERVICE")],
@@ -63,6 +64,10 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
     "secret show, secret read, secret cat, secret describe, secret inspect",
     meant("aether secret get NAME, or: aether secret history NAME"),
   ],
+  ["machine drain", meant("aether node drain NODE")],
+  ["machine undrain", meant("aether node undrain NODE")],
+  ["machine logs", meant("aether node logs NODE")],
+  ["machine power", meant("aether node power NODE ACTION")],
   ["node cordon", meant("aether node drain NODE")],
   ["node uncordon", meant("aether node undrain NODE")],
   ["node remove, node rm, node delete", meant("aether node shutdown NODE")],

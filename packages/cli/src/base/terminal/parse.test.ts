@@ -109,7 +109,7 @@ describe("a command line", () => {
     ["list", "aether workload list"],
     ["get pods", "aether workload list"],
     ["vm list", "aether workload list"],
-    ["workload rollback office before", "aether workload revert"],
+    ["workload rollback office before", "aether workload restore"],
     ["get nodes -o wide", "aether node list"],
     ["get svc", "aether service list"],
     ["describe node n1", "aether node show"],
@@ -121,8 +121,8 @@ describe("a command line", () => {
     ["compose up", "aether deploy"],
     ["down", "aether app remove"],
     ["compose down", "aether app remove"],
-    ["console api", "aether shell"],
-    ["ssh api", "aether shell"],
+    ["console api", "aether exec"],
+    ["ssh api", "aether exec"],
     ["edit api", "change its file"],
     ["secret cat db", "aether secret get NAME"],
     ["describe secret db", "aether secret get NAME"],
@@ -177,11 +177,20 @@ describe("a command line", () => {
     expect(failure(line).hint).toBe(`did you mean: aether ${meant}`);
   });
 
-  it("lists first what runs something, and every command under one heading", () => {
+  it("lists first the commands of an ordinary week, and then every command under one heading", () => {
     const help = renderHelp([], commands, groups);
     const listed = [...help.matchAll(/^ {2}([a-z-]+) {2,}[A-Z]/gm)].map(([, word]) => word);
-    expect(listed.slice(0, 4)).toEqual(["init", "deploy", "run", "apply"]);
+    const [, first = ""] = help.split("\n\n");
+    expect(first).toMatch(/^Every week\n {2}aether deploy /);
+    expect(first.split("\n")).toHaveLength(13);
     expect(listed.map(String).toSorted()).toEqual(nextWords([], commands, groups).toSorted());
+  });
+
+  it("leads from `aether backup` to the backups of data, before those of the cluster", () => {
+    expect(parse("backup")).toEqual({ kind: "help", path: ["backup"] });
+    expect(renderHelp(["backup"], commands, groups)).toMatch(
+      /aether app backup list .*aether app restore .*aether backup list /s,
+    );
   });
 
   it("asks for help with --help at every level, also where something else is missing", () => {

@@ -13,7 +13,7 @@ const readCommands: readonly CommandSpec[] = [
     path: ["backup", "list"],
     summary: "List the backups, newest first",
     examples: [
-      { line: "aether backup list", about: "the newest twenty" },
+      { line: "aether backup list", about: "the cluster's own backups: the newest twenty" },
       { line: "aether backup list --limit 500 -o json", about: "for programs" },
     ],
     args: [],
@@ -68,7 +68,7 @@ const create: CommandSpec = {
   path: ["backup", "create"],
   summary: "Back up now, and wait until enough members hold the commit",
   examples: [
-    { line: "aether backup create", about: "before a large change, for instance" },
+    { line: "aether backup create", about: "the cluster's state, before a large change" },
     { line: "aether backup create --detach", about: "only ask for it" },
   ],
   args: [],

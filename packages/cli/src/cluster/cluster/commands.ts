@@ -134,19 +134,6 @@ export const clusterCommands: readonly CommandSpec[] = [
     load: () => import("./status.ts"),
   },
   {
-    path: ["cluster", "drill"],
-    summary: "Tell what would stop if the members were gone",
-    about: "It only reads, and stops nothing.",
-    examples: [
-      { line: "aether cluster drill quorum", about: "singletons and entrances that need a leader" },
-      { line: "aether cluster drill quorum -o json", about: "`stops` is empty when all would go on" },
-    ],
-    args: [{ name: "what", about: "what is lost: quorum", completion: ["quorum"] }],
-    flags: [],
-    outputs: tableAndJson,
-    load: () => import("./drill-quorum.ts"),
-  },
-  {
     path: ["cluster", "repair-time"],
     summary: "Set the log's time back after a clock ran ahead",
     about:

@@ -115,7 +115,7 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
     await expect.poll(() => printed("health"), patiently).toContain("aether cluster repair-time");
     expect(linesOf("passwords")).not.toContain("second");
     expect(linesOf("runs")).toEqual([]);
-    expect(await printed("app", "deployment", "list")).toContain("preparing");
+    expect(await printed("app", "history")).toContain("preparing");
   });
 
   it("goes on with schedules, restarts and releases after one command", async () => {
@@ -126,7 +126,7 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
     const repairedBy = new Date().toISOString();
     start("n3");
     await expect.poll(() => linesOf("passwords").at(-1), patiently).toBe("second");
-    await expect.poll(() => printed("app", "deployment", "list"), patiently).toContain("completed");
+    await expect.poll(() => printed("app", "history"), patiently).toContain("completed");
     await expect.poll(async () => (await snapshotNames()).some((name) => !before.includes(name)), patiently).toBe(true);
     await kill("n1");
     start("n1");

@@ -7,6 +7,7 @@ import {
   detach,
   file,
   nodeArgument,
+  nodeOrMachine,
   profileFlags,
   reason,
   tableAndJson,
@@ -181,7 +182,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       { line: "aether node drain n2 --deadline 30m", about: "do not wait longer for a job" },
       { line: "aether node drain n2 --reason 'disk swap' --detach", about: "do not wait" },
     ],
-    args: [nodeArgument],
+    args: [nodeOrMachine],
     flags: [
       deadline("then stop whatever still runs on it"),
       { name: "keep-volumes", kind: "switch", about: "copy no volume; instances with local ones stop until it is undrained" },
@@ -198,7 +199,7 @@ export const nodeCommands: readonly CommandSpec[] = [
     path: ["node", "undrain"],
     summary: "Put a drained or draining node back on duty",
     examples: [{ line: "aether node undrain n2", about: "" }],
-    args: [nodeArgument],
+    args: [nodeOrMachine],
     flags: [],
     outputs: tableAndJson,
     load: () => import("./undrain.ts"),
@@ -242,7 +243,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       { line: "aether node logs --follow", about: "of all members, as they are written" },
       { line: "aether node logs n2 --limit 2000", about: "all that a daemon keeps" },
     ],
-    args: [{ ...nodeArgument, optional: true }],
+    args: [{ ...nodeOrMachine, optional: true }],
     flags: [
       { name: "follow", short: "f", kind: "switch", about: "print new lines as they are written, until Ctrl-C" },
       {

@@ -9,7 +9,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { nodeNamed } from "../../base/members/node-name.ts";
+import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 import { confirmDrain, planDrain } from "../../base/placement/drain-plan.ts";
 import { drain } from "../../base/members/drain.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
@@ -25,7 +25,7 @@ const followMs = 60_000;
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const { api } = connection;
-  const name = await nodeNamed(api, call.arg("node"));
+  const name = await nodeOrMachineNamed(api, call.arg("node"));
   const keepsVolumes = call.switched("keep-volumes");
   if (call.switched("dry-run")) {
     const plan = await planDrain(api, [name], { keepsVolumes });

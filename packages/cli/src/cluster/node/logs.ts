@@ -9,6 +9,7 @@ import { NoAccess } from "../../base/context/https-api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 import { sameNode } from "../../base/members/node-name.ts";
 import { peekNode } from "../../base/members/row.ts";
 import { indexOfLine, showAgentLog } from "./agent-logs.ts";
@@ -21,8 +22,11 @@ const fileBytesMax = 1024 * 1024;
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
-    const given = call.args["node"];
     const { members } = await viewCluster(connection, shell.home);
+    const typed = call.args["node"];
+    // A member's log can be read while no member answers, so its name is not looked up.
+    const isKnown = typed === undefined || members.some(({ name }) => name === sameNode(typed, members));
+    const given = isKnown ? typed : await nodeOrMachineNamed(connection.api, typed);
     const chosen = given === undefined ? members : members.filter(({ name }) => name === sameNode(given, members));
     const limit = call.integer("limit") ?? linesByDefault;
     if (given !== undefined) {

@@ -2,12 +2,12 @@ import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { askDuty } from "../../base/members/row.ts";
-import { nodeNamed } from "../../base/members/node-name.ts";
+import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 
 /** `aether node undrain NODE`. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
-  const name = await nodeNamed(connection.api, call.arg("node"));
+  const name = await nodeOrMachineNamed(connection.api, call.arg("node"));
   const { index, version } = await askDuty(connection.api, name, "undrain", {});
   connection.close();
   shell.out(

@@ -79,8 +79,7 @@ export async function clusterSubject(connection: Connection, what: string, tell:
   const isNamed = declarationName.test(what);
   const declarations = isNamed || /^[\da-f]{12,64}$/.test(what) ? await listDeclarations(connection) : [];
   const found = declarations.find(({ name, digest }) => what === name || digest.startsWith(`sha256:${what}`));
-  if (found === undefined && isNamed)
-    throw new Failure(exit.notFound, `there is no ${printable(what)}`, "see: aether fleet export");
+  if (found === undefined && isNamed) throw new Failure(exit.notFound, `there is no ${printable(what)}`, "see: aether export");
   if (found === undefined) return artifactSubject(connection, what);
   const { name, system, digest, at } = found;
   if (system.driver === "image") return artifactSubject(connection, digest);

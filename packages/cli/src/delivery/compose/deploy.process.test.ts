@@ -98,7 +98,7 @@ it(
     expect(await aether(4, "import", "compose", folder)).toContain("exists already");
     expect(readFileSync(blueprint, "utf8")).toBe(text);
     await aether(0, "deploy", blueprint, "--detach");
-    expect(await operator.json("app", "deployment", "list", "--all")).toMatchObject({ deployments: [{ id: "web.1" }] });
+    expect(await operator.json("app", "history")).toMatchObject({ deployments: [{ id: "web.1" }] });
   },
 );
 
@@ -199,7 +199,7 @@ it.skipIf(!hasRegistry())(
     await expect.poll(readStatus, { timeout: 90_000, interval: 1_000 }).toMatch(/"(?:applied|refused|waiting)": ?\{/);
     expect(await readStatus()).toMatch(/"applied": ?\{/);
     await aether(0, "diff", file, "--owner", "git:blog");
-    expect.soft((await aether(0, "app", "deployment", "list", "--all")).match(/posts\.\d/g)).not.toContain("posts.3");
+    expect.soft((await aether(0, "app", "history")).match(/posts\.\d/g)).not.toContain("posts.3");
 
     expect.soft(await aether(0, "workload", "show", "posts")).toContain("/blog:latest@sha256:");
     // The registries of the other tests are gone, which fails the command after its list.

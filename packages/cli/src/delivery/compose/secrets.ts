@@ -162,7 +162,7 @@ function describeChange(
   if (goesWithRelease === true) return [`the secret ${name} ${dryRun ? "would get" : "gets"} a new value with this release`];
   const changed = `the secret ${name} ${dryRun ? "would get" : "has"} a new value, which restarts the services that use it`;
   if (database === undefined) return [changed];
-  const remedy = command ?? `aether shell ${database}`;
+  const remedy = command ?? `aether exec ${database}`;
   return [
     changed,
     `warning: ${database} reads that password only when it creates its data, so change it inside the database too: ${remedy}; ` +

@@ -198,17 +198,11 @@ export const deployCommands: readonly CommandSpec[] = [
   verb("pause", "Keep a deployment at its share; a bad release is still rolled back"),
   verb("resume", "Continue a paused deployment, or observe its step once more", [wait]),
   {
-    path: ["app", "deployment", "list"],
-    summary: "Show the newest deployment of each service",
-    examples: [{ line: "aether app deployment list", about: "" }],
-    args: [],
-    flags: [{ name: "all", kind: "switch", about: "also the earlier ones" }],
-    outputs: allOutputs,
-    load: () => import("./list.ts"),
-  },
-  {
-    ...verb("history", "Show the last 20 releases of a service"),
-    examples: [{ line: "aether app history shop", about: "" }],
+    ...verb("history", "Show the last 20 deployments of each service"),
+    examples: [
+      { line: "aether app history", about: "of all applications" },
+      { line: "aether app history shop", about: "" },
+    ],
     flags: [],
     outputs: allOutputs,
     load: () => import("./list.ts"),

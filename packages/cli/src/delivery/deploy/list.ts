@@ -11,7 +11,7 @@ import { readDeployments, readServices, servicesNamed } from "./targets.ts";
 import { paintState, percent } from "./text.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 
-/** `aether app deployment list` and `aether app history [NAME]`. */
+/** `aether app history [NAME]`. */
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
     const deployments = await chosen(api, call);
@@ -22,10 +22,7 @@ export const run: Run = (call, shell) =>
   });
 
 async function chosen(api: Api, call: Invocation): Promise<readonly DeploymentSummary[]> {
-  if (call.command.path.at(-1) === "list")
-    return call.switched("all")
-      ? await readDeployments(api)
-      : (await readServices(api)).flatMap(({ deployment }) => deployment ?? []);
+  if (call.args["name"] === undefined) return readDeployments(api);
   const names = servicesNamed(await readServices(api), call.args["name"]).map(({ name }) => name);
   return (await readDeployments(api, names.length === 1 ? names[0] : undefined)).filter(({ service }) => names.includes(service));
 }

@@ -1,11 +1,20 @@
 /** `aether fence …` and `aether node power`, as data. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, detach, nodeArgument, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import {
+  allOutputs,
+  detach,
+  nodeArgument,
+  nodeOrMachine,
+  reason,
+  tableAndJson,
+  timeout,
+  yes,
+} from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 export const powerActions = ["on", "off", "reset", "boot", "eject", "status"] as const;
 export const powerAction = { name: "action", about: "on, off, reset, boot, eject or status", completion: powerActions };
-export const bootFrom: Flag = {
+const bootFrom: Flag = {
   name: "boot-source",
   kind: "text",
   placeholder: "SOURCE",
@@ -143,7 +152,7 @@ export const fenceCommands: readonly CommandSpec[] = [
       { line: "aether node power db7 status", about: "ask its fence devices now" },
       { line: "aether node power db7 boot --boot-source pxe", about: "once, by its BMC" },
     ],
-    args: [nodeArgument, powerAction],
+    args: [{ ...nodeOrMachine, about: "a node, or a machine, also before it has a node" }, powerAction],
     flags: [bootFrom, yes, detach, timeout("how long to follow (5m)")],
     outputs: tableAndJson,
     load: () => import("./power.ts"),

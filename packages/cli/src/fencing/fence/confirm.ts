@@ -1,6 +1,7 @@
 import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -12,7 +13,8 @@ import { parseReason, readFence, waitOutOutage, withNode } from "./api.ts";
 import { some } from "./text.ts";
 
 /** `aether fence confirm NODE`. */
-export const run: Run = (call, shell) => withNode(call, shell, (api, node) => confirmOff(api, node, call, shell));
+export const run: Run = (call, shell) =>
+  withNode(call, shell, async (api, name) => confirmOff(api, await nodeOrMachineNamed(api, name), call, shell));
 
 export async function confirmOff(api: Api, node: string, call: Invocation, shell: Shell): Promise<void> {
   const body = { ...parseReason(call), ...(call.switched("wiped") && { wiped: true }) };

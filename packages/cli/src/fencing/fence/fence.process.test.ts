@@ -39,7 +39,7 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
         )
       ).node ?? "";
     expect(await aether("workload show db")).toContain("if cut off runs on, and moves only when a fence device");
-    expect(await aether("cluster drill quorum")).toContain("nothing would stop\n1 instance and");
+    expect(await aether("cluster rehearse --quorum")).toContain("nothing would stop\n1 instance and");
     expect(await aether(`fence start ${node} --reason test`, exit.rejected)).toContain("--yes");
     await aether(`fence lock ${node} --reason firmware`);
     expect(await aether(`fence start ${node} --reason test --yes`, exit.rejected)).toContain("has locked it: firmware");

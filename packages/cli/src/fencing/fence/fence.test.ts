@@ -241,13 +241,6 @@ describe("a statement", () => {
     expect(site.where("till")).toEqual(["a2 running"]);
   });
 
-  it("is also made by machine power confirm-off", async () => {
-    const site = await Site.start();
-    await site.turn("lost", "a1");
-    await confirmOff(site.api, "a1", typed("machine power a1 confirm-off --reason unplugged"), site.shell);
-    expect(site.printed).toContain("a1 is confirmed off");
-  });
-
   it("covers the present box while a singleton of an earlier one waits to be wiped", async () => {
     const site = new Site("a1");
     await site.run("till", {}, { singleton: true, stay: true });

@@ -2,6 +2,7 @@ import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { imageUrl } from "@aether/core/internal/fencing/power/image-url";
 import type { PowerRequest } from "@aether/core/internal/fencing/power/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { findMachineNamed } from "../../base/members/machine-name.ts";
 import { orNull, readCarried } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -18,10 +19,23 @@ import { readFence, readPower, waitOutOutage, withNode } from "./api.ts";
 import { powerActions } from "./commands.ts";
 
 /** `aether node power NODE ACTION`. */
-export const run: Run = (call, shell) => withNode(call, shell, powerOperation(call, shell));
+export const run: Run = (call, shell) => {
+  const operation = powerOperation(call, shell);
+  return withNode(call, shell, async (api, name) => operation(api, await findTarget(api, name)));
+};
 
-/** Validates the command line, and returns the operation to run on a node. `aether machine power` uses it too. */
-export function powerOperation(call: Invocation, shell: Shell): (api: Api, node: string) => Promise<void> {
+/** The name under which the fence devices are declared. A machine has them before it has a node. */
+async function findTarget(api: Api, name: string): Promise<string> {
+  const machine = await findMachineNamed(api, name);
+  if (machine === null) return name;
+  const { target, switches } = await clientOf(api).machinePower.switch(machine.name);
+  if (switches > 0) return target;
+  const hint = `do it by hand, or declare its BMC: aether machine bmc ${machine.name} FILE`;
+  throw new Failure(exit.rejected, `machine ${machine.name} has no fence device`, hint);
+}
+
+/** Validates the command line, and returns the operation to run on a node. */
+function powerOperation(call: Invocation, shell: Shell): (api: Api, node: string) => Promise<void> {
   const action = powerActions.find((each) => each === call.arg("action").toLowerCase());
   if (action === undefined)
     throw usage(

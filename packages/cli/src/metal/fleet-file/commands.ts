@@ -1,32 +1,20 @@
-/** `aether fleet export`, and the lists of what fleet files declare, as data. */
-import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
+/** The commands for what fleet files declare, as data. */
+import type { Argument, CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
 import { allOutputs, tableAndJson } from "../../base/terminal/flags.ts";
 
-const listed = [
-  {
-    noun: "class",
-    kind: "classes",
-    plural: "node classes",
-    example: "worker",
-    summary: "Kinds of node: their profile, labels and least hardware",
-  },
-  { noun: "profile", kind: "profiles", plural: "install profiles", example: "debian", summary: "What is installed on machines" },
-  {
-    noun: "disk-policy",
-    kind: "diskPolicies",
-    plural: "disk policies",
-    example: "ssd",
-    summary: "Which disk gets the system, and what is wiped",
-  },
-  { noun: "network", kind: "networks", plural: "networks", example: "lab", summary: "How installed machines are connected" },
+export const listed = [
+  { noun: "class", kind: "classes", plural: "node classes" },
+  { noun: "profile", kind: "profiles", plural: "install profiles" },
+  { noun: "disk-policy", kind: "diskPolicies", plural: "disk policies" },
+  { noun: "network", kind: "networks", plural: "networks" },
 ] as const;
 export type Listed = (typeof listed)[number];
 
-export const listedKind = (noun: string): Listed["kind"] | undefined => listed.find((each) => each.noun === noun)?.kind;
+const nouns = listed.map(({ noun }) => noun);
+const kindArgument: Argument = { name: "kind", about: nouns.join(", "), completion: nouns };
 
 export const fleetFileGroups: readonly Group[] = [
   { path: ["fleet"], summary: "What fleet files declare: classes, profiles, networks, enrollment" },
-  ...listed.map(({ noun, summary }) => ({ path: ["fleet", noun], summary })),
 ];
 
 export const fleetExportFlags: readonly Flag[] = [
@@ -37,25 +25,10 @@ export const fleetExportFlags: readonly Flag[] = [
     about: "toml (default), json or nix",
     completion: ["toml", "json", "nix"],
   },
-  { name: "cluster", kind: "switch", about: "print the cluster's own file instead, as its log has it" },
   { name: "schema", kind: "switch", about: "print the JSON Schema of fleet files; needs no cluster" },
 ];
 
 export const fleetFileCommands: readonly CommandSpec[] = [
-  {
-    path: ["fleet", "export"],
-    summary: "Print pools and the objects for machines as a fleet file",
-    examples: [
-      { line: "aether fleet export > fleet.toml", about: "applying it changes nothing" },
-      { line: "aether fleet export --cluster > cluster.toml", about: "without its secrets" },
-      { line: "aether fleet export --format nix", about: "an attribute set" },
-      { line: "aether fleet export --schema", about: "JSON Schema, for editors" },
-    ],
-    args: [],
-    flags: fleetExportFlags,
-    outputs: tableAndJson,
-    load: () => import("./export.ts"),
-  },
   {
     path: ["fleet", "nix-library"],
     summary: "Copy the Nix library and the NixOS modules into a folder",
@@ -66,24 +39,27 @@ export const fleetFileCommands: readonly CommandSpec[] = [
     outputs: tableAndJson,
     load: () => import("./copy-nix-library.ts"),
   },
-  ...listed.flatMap((each): CommandSpec[] => [
-    {
-      path: ["fleet", each.noun, "list"],
-      summary: `Show the ${each.plural} and how many machines use them`,
-      examples: [{ line: ["aether", "fleet", each.noun, "list"].join(" "), about: "" }],
-      args: [],
-      flags: [],
-      outputs: allOutputs,
-      load: async () => ({ run: (await import("./objects.ts")).list(each) }),
-    },
-    {
-      path: ["fleet", each.noun, "show"],
-      summary: `Show all keys of one of the ${each.plural}, and what uses it`,
-      examples: [{ line: ["aether", "fleet", each.noun, "show", each.example].join(" "), about: "" }],
-      args: [{ name: "name", about: "its name", completion: each.noun }],
-      flags: [],
-      outputs: tableAndJson,
-      load: async () => ({ run: (await import("./objects.ts")).show(each) }),
-    },
-  ]),
+  {
+    path: ["fleet", "list"],
+    summary: "Show the objects of one kind, and how many machines use them",
+    examples: [
+      { line: "aether fleet list class", about: "kinds of node: their profile, labels and least hardware" },
+      { line: "aether fleet list profile", about: "what is installed on machines" },
+      { line: "aether fleet list disk-policy", about: "which disk gets the system, and what is wiped" },
+      { line: "aether fleet list network", about: "how installed machines are connected" },
+    ],
+    args: [kindArgument],
+    flags: [],
+    outputs: allOutputs,
+    load: async () => ({ run: (await import("./objects.ts")).list }),
+  },
+  {
+    path: ["fleet", "show"],
+    summary: "Show all keys of one object, and what uses it",
+    examples: [{ line: "aether fleet show class worker", about: "" }],
+    args: [kindArgument, { name: "name", about: "its name", completion: "fleet-object" }],
+    flags: [],
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./objects.ts")).show }),
+  },
 ];

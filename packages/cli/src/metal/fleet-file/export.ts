@@ -1,4 +1,4 @@
-/** `aether fleet export`. */
+/** `aether export` without an object: pools and the objects for machines, as one fleet file. */
 import { stringify } from "smol-toml";
 import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
 import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
@@ -7,22 +7,6 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { withConnection, connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
-import { printResult } from "../../base/terminal/result.ts";
-
-export const run: Run = (call, shell) => (call.switched("cluster") ? exportCluster : exportObjects)(call, shell);
-
-const exportCluster: Run = async (call, shell) => {
-  if (call.text("format") !== undefined || call.switched("schema"))
-    throw usage("--cluster prints TOML", "leave --format and --schema out");
-  const connection = await connect(call, shell);
-  try {
-    const { configuration, text } = await readClusterFileText(connection.api);
-    printResult(call, shell, { configuration }, text.trimEnd());
-    return exit.done;
-  } finally {
-    connection.close();
-  }
-};
 
 export async function readClusterFileText(api: Api) {
   const configuration = configurationInForce(await clientOf(api).cluster.get());
@@ -30,11 +14,10 @@ export async function readClusterFileText(api: Api) {
   return { configuration, text: `${head}${stringify(configuration).trimEnd()}\n` };
 }
 
-const exportObjects: Run = async (call, shell) => {
+export const run: Run = async (call, shell) => {
   const asked = call.text("format")?.toLowerCase() ?? (call.output === "json" || call.switched("schema") ? "json" : "toml");
   const format = exportFormats.find((each) => each === asked);
-  if (format === undefined)
-    throw usage(`--format takes ${exportFormats.join(", ")}`, "for example: aether fleet export --format nix");
+  if (format === undefined) throw usage(`--format takes ${exportFormats.join(", ")}`, "for example: aether export --format nix");
   if (format !== "json" && (call.output === "json" || call.switched("schema")))
     throw usage("-o json and --schema print JSON", "leave --format out");
   if (call.switched("schema")) shell.out(`${JSON.stringify(fleetJsonSchema(), null, 2)}\n`);

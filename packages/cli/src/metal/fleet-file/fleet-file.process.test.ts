@@ -1,4 +1,4 @@
-/** `aether apply` and `aether fleet export` on a real cluster of one member. */
+/** `aether apply` and `aether export` on a real cluster of one member. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -45,8 +45,8 @@ describe("fleet files", { timeout: 180_000 }, () => {
     write("fleet/more.json", Buffer.from('\uFEFF{"classes":\r\n{"spare":{}}}', "utf16le"));
     expect(await aether(`apply ${folder} --revision ${revision}`, 4)).toContain("the cluster or the files have changed");
     expect(await aether(`apply ${folder}/lab.toml --revision ${revision}`)).toContain("applied 11 changes");
-    expect(await aether("fleet profile list")).toMatch(/debian +0 +image +debian:12 \(\w{12}\) +ssd +lab/);
-    expect(await aether("fleet disk-policy show ssd")).toMatch(/used by +profile debian\n[^]*wipe.others = "keep"/);
+    expect(await aether("fleet list profile")).toMatch(/debian +0 +image +debian:12 \(\w{12}\) +ssd +lab/);
+    expect(await aether("fleet show disk-policy ssd")).toMatch(/used by +profile debian\n[^]*wipe.others = "keep"/);
     expect(await aether("pool show batch")).toContain("cpu 2,");
   });
 
@@ -86,7 +86,7 @@ describe("fleet files", { timeout: 180_000 }, () => {
       cluster: { name: "fleet", changes: [{ key: "backup.interval" }] },
     });
     expect(await aether(`apply ${folder}`)).toMatch(/^fleet has all that .* says\nno changes in 12 objects/);
-    expect(readFileSync(write("fleet/cluster.toml", await aether("export --cluster")), "utf8")).toContain('interval = "7m"');
+    expect(readFileSync(write("fleet/cluster.toml", await aether("cluster export")), "utf8")).toContain('interval = "7m"');
     expect(await aether(`apply ${folder}`)).toMatch(/^fleet has all that .* says\nno changes in 12 objects/);
   });
 });

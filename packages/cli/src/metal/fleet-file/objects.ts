@@ -1,4 +1,4 @@
-/** `aether fleet class|profile|disk-policy|network list|show`. */
+/** `aether fleet list` and `aether fleet show`. */
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { GroupName } from "@aether/core/internal/kernel/labels";
 import type { Kind, SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
@@ -7,14 +7,14 @@ import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { labelsText } from "../../base/nodes/profile.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { exit } from "../../base/terminal/failure.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { parseName } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
-import type { Listed } from "./commands.ts";
+import { listed, type Listed } from "./commands.ts";
 import { withConnection } from "../../base/context/connection.ts";
 
 const cells: { readonly [K in Listed["kind"]]: Readonly<Record<string, (spec: SpecOf<K>) => string>> } = {
@@ -49,46 +49,58 @@ const cells: { readonly [K in Listed["kind"]]: Readonly<Record<string, (spec: Sp
 const declaredObjects = async (api: Api, kind: Kind, timeoutMs = 10_000): Promise<readonly Declared[]> =>
   (await clientOf(api).declarations.list(kind, { timeoutMs })).objects;
 
-export const completedNames = (kind: Kind, call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
-  withConnection(call, shell, async ({ api }) => (await declaredObjects(api, kind, timeoutMs)).map(({ name }) => name));
+/** A completion does not know the kind that was typed, so it offers the names of all. */
+export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
+  withConnection(call, shell, async ({ api }) => {
+    const objects = await Promise.all(listed.map(({ kind }) => declaredObjects(api, kind, timeoutMs)));
+    return [...new Set(objects.flat().map(({ name }) => name))];
+  });
 
-export const list =
-  ({ kind, plural }: Listed): Run =>
-  async (call, shell) => {
-    const objects = await withConnection(call, shell, ({ api }) => declaredObjects(api, kind));
-    const own = Object.entries(cells[kind]) as readonly (readonly [string, (spec: object) => string])[];
-    const columns: readonly Column<Declared>[] = [
-      { title: "NAME", cell: ({ name }) => name },
-      { title: "MACHINES", cell: ({ machines }) => String(machines), right: true },
-      ...own.map(([title, cell]): Column<Declared> => ({ title, cell: ({ spec }) => printable(cell(spec)), long: "cut" })),
-      { title: "USED BY", cell: ({ usedBy }) => usersText(usedBy), wide: true },
-    ];
-    const table = renderTable(columns, objects, call.output === "wide", shell.columns).trimEnd();
-    printResult(
-      call,
-      shell,
-      { [kind]: objects },
-      objects.length === 0 ? `no ${plural}; to declare some: aether apply FILE` : table,
-    );
-    return exit.done;
-  };
+function parseKind(call: Invocation): Listed {
+  const given = call.arg("kind");
+  const found = listed.find(({ noun }) => noun === given);
+  if (found !== undefined) return found;
+  throw usage(
+    `${JSON.stringify(given)} is none of ${listed.map(({ noun }) => noun).join(", ")}`,
+    "for example: aether fleet list class",
+  );
+}
 
-export const show =
-  ({ kind, noun }: Listed): Run =>
-  async (call, shell) => {
-    const name = parseName(call, GroupName);
-    const object = await withConnection(call, shell, ({ api }) => clientOf(api).declarations.get(kind, name));
-    const facts = factLines({
-      name,
-      version: String(object.version),
-      "used by": usersText(object.usedBy),
-      machines: String(object.machines),
-      history: `aether cluster history ${noun}/${name}`,
-    });
-    const keys = Array.from(flattenSpec(kind, object.spec, true), ([key, value]) => printable(`${key} = ${value}`));
-    printResult(call, shell, object, `${facts}\n${keys.join("\n")}`);
-    return exit.done;
-  };
+export const list: Run = async (call, shell) => {
+  const { kind, plural } = parseKind(call);
+  const objects = await withConnection(call, shell, ({ api }) => declaredObjects(api, kind));
+  const own = Object.entries(cells[kind]) as readonly (readonly [string, (spec: object) => string])[];
+  const columns: readonly Column<Declared>[] = [
+    { title: "NAME", cell: ({ name }) => name },
+    { title: "MACHINES", cell: ({ machines }) => String(machines), right: true },
+    ...own.map(([title, cell]): Column<Declared> => ({ title, cell: ({ spec }) => printable(cell(spec)), long: "cut" })),
+    { title: "USED BY", cell: ({ usedBy }) => usersText(usedBy), wide: true },
+  ];
+  const table = renderTable(columns, objects, call.output === "wide", shell.columns).trimEnd();
+  printResult(
+    call,
+    shell,
+    { [kind]: objects },
+    objects.length === 0 ? `no ${plural}; to declare some: aether apply FILE` : table,
+  );
+  return exit.done;
+};
+
+export const show: Run = async (call, shell) => {
+  const { kind, noun } = parseKind(call);
+  const name = parseName(call, GroupName);
+  const object = await withConnection(call, shell, ({ api }) => clientOf(api).declarations.get(kind, name));
+  const facts = factLines({
+    name,
+    version: String(object.version),
+    "used by": usersText(object.usedBy),
+    machines: String(object.machines),
+    history: `aether cluster history ${noun}/${name}`,
+  });
+  const keys = Array.from(flattenSpec(kind, object.spec, true), ([key, value]) => printable(`${key} = ${value}`));
+  printResult(call, shell, object, `${facts}\n${keys.join("\n")}`);
+  return exit.done;
+};
 
 const usersText = (users: readonly string[]): string =>
   `${users.slice(0, 8).join(", ") || "nothing"}${users.length > 8 ? ` and ${users.length - 8} more` : ""}`;

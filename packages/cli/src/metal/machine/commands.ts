@@ -1,6 +1,5 @@
 /** `aether machine …` and `aether fleet enrollment …`, as data. */
 import { phases } from "@aether/core/internal/metal/machine/transitions";
-import { bootFrom, powerActions } from "../../fencing/fence/commands.ts";
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
 import {
   allOutputs,
@@ -18,8 +17,6 @@ export const machineGroups: readonly Group[] = [
   { path: ["machine"], summary: "Hardware, from a bare server to an active node and back" },
   { path: ["fleet", "enrollment"], summary: "The rules that give machines their class and name" },
 ];
-
-export const machinePowerActions = [...powerActions, "confirm-off"] as const;
 
 const machine = { name: "machine", about: "the machine's name, or that of its node", completion: "machine" } as const;
 const toggle = (name: string, about: string): Flag => ({ name, kind: "switch", about });
@@ -60,24 +57,6 @@ const verb = (name: Verb, summary: string, flags: readonly Flag[], ...examples: 
   flags,
   load: async () => ({ run: (await import("./verbs.ts"))[name] }),
 });
-
-/** Commands of `aether node` again, by the name of a machine. */
-export function commandsByMachine(nodeCommands: readonly CommandSpec[]): readonly CommandSpec[] {
-  const repeat = (name: string, summary: string, example: string): CommandSpec => {
-    const command = nodeCommands.find(({ path }) => path[1] === name)!;
-    return {
-      ...machineCommand(name, summary, [example, ""]),
-      about: `It is the command ${command.path.join(" ")}, by the name of the machine.`,
-      flags: command.flags,
-      load: async () => ({ run: (await import("./by-node.ts")).byNode(command) }),
-    };
-  };
-  return [
-    repeat("drain", "Take a machine's node off duty", "worker-1 --reason 'disk swap'"),
-    repeat("undrain", "Put a machine's node back on duty", "worker-1"),
-    repeat("logs", "Show the log of a machine's node", "worker-1 --follow"),
-  ];
-}
 
 export const machineCommands: readonly CommandSpec[] = [
   {
@@ -201,26 +180,6 @@ export const machineCommands: readonly CommandSpec[] = [
     args: [nodeArgument],
   },
   {
-    ...machineCommand(
-      "power",
-      "Power a machine on or off, boot it from an image, or read its power",
-      ["worker-1 status", ""],
-      ["m-000007 boot --boot-source https://files.example.org/aether.img", "by virtual media"],
-      ["worker-1 confirm-off --reason unplugged", "without a BMC"],
-    ),
-    about: "It is `aether node power`, also before the machine has a node. confirm-off is\n`aether fence confirm`.",
-    args: [machine, { name: "action", about: machinePowerActions.join(", "), completion: machinePowerActions }],
-    flags: [
-      bootFrom,
-      { ...reason, about: "for confirm-off: how you know" },
-      toggle("wiped", "for confirm-off: also state that its disk is wiped or destroyed"),
-      yes,
-      detach,
-      timeout("how long to follow (5m)"),
-    ],
-    load: async () => ({ run: (await import("./power.ts")).power }),
-  },
-  {
     ...machineCommand("bmc", "Declare and test a machine's fence devices", ["m-000007 bmc.toml", ""]),
     about:
       "The file is that of `aether fence levels`. The machine's node is fenced by these\ndevices unless it has levels of its own.",
@@ -229,7 +188,7 @@ export const machineCommands: readonly CommandSpec[] = [
       { name: "file", about: "TOML with [[levels]]; without it they are only tested", optional: true, completion: "file" },
     ],
     flags: [toggle("default", "remove the declared fence devices")],
-    load: async () => ({ run: (await import("./power.ts")).bmc }),
+    load: () => import("./bmc.ts"),
   },
   {
     path: ["fleet", "enrollment", "list"],

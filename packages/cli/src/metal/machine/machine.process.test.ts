@@ -98,11 +98,11 @@ describe("aether machine", { timeout: 120_000 }, () => {
   });
 
   it("boots a machine that has no node by its BMC, and ejects the image when it is active", async () => {
-    await says("machine power worker-1 on", exit.rejected);
+    await says("node power worker-1 on", exit.rejected);
     await says(`secret set bmc/password @${file("password", bmc.password)}`);
     const levels = Object.entries({ type: "redfish", ...bmc.access }).map(([key, value]) => `${key} = "${value}"\n`);
     expect(await says(`machine bmc worker-1 ${file("bmc.toml", `[[levels]]\n${levels.join("")}`)}`)).toContain("reads on");
-    await says("machine power worker-1 boot --boot-source http://images.example/aether.iso --yes");
+    await says("node power worker-1 boot --boot-source http://images.example/aether.iso --yes");
     expect(await says("machine approve worker-1")).toMatch(/step write-system[^]*active/);
     await expect.poll(() => bmc.orders.slice(2), patiently).toEqual(["Once Cd", "On", "eject CD1"]);
     expect(await json("fence levels worker-1")).toMatchObject({ levels: [{ type: "redfish" }] });
@@ -123,7 +123,7 @@ describe("aether machine", { timeout: 120_000 }, () => {
     agents[0]?.report();
     expect(await says("machine inspect m-000001")).toContain("memory     4 GiB");
     expect(await says("machine inventory m-000001 --against 1")).toContain("! memory: 8 GiB -> 4 GiB");
-    await says("machine drain m-000001 --reason memory");
+    await says("node drain m-000001 --reason memory");
     expect(await says("machine show worker-1")).toMatch(
       /waits for +the end of its maintenance[^]*next +aether node undrain worker-1/,
     );
@@ -138,7 +138,7 @@ describe("aether machine", { timeout: 120_000 }, () => {
   });
 
   it("takes requests back, reinstalls a machine that has failed, and forgets a retired one", async () => {
-    await says("machine undrain worker-1");
+    await says("node undrain worker-1");
     expect(await json("machine release worker-1 --consent-wipe --detach")).toMatchObject({ request: { purpose: "release" } });
     expect(await json("machine cancel worker-1")).toMatchObject({ phase: "active", request: null });
     expect(await json("machine rescue worker-1 --detach")).toMatchObject({ request: { purpose: "rescue" } });

@@ -12,9 +12,12 @@ export const rehearseCommand: CommandSpec = {
     { line: "aether cluster rehearse", about: "each node, one at a time" },
     { line: "aether cluster rehearse n2 n3", about: "both at once" },
     { line: "aether cluster rehearse rack=r1 -o json", about: "all nodes with this label" },
+    { line: "aether cluster rehearse --quorum", about: "what would stop without any member" },
   ],
   args: [{ name: "node", about: "a node to lose, or LABEL=VALUE", optional: true, many: true, completion: "node" }],
-  flags: [],
+  flags: [
+    { name: "quorum", kind: "switch", about: "lose the members, and no agent; in JSON, `stops` is empty when all would go on" },
+  ],
   outputs: tableAndJson,
   load: () => import("./rehearse.ts"),
 };

@@ -43,7 +43,7 @@ const oneOf = <Key extends string>(table: Record<Key, unknown>) => Schema.Litera
 
 const lists = {
   applications: ["app", "list"],
-  deployments: ["app", "deployment", "list"],
+  deployments: ["app", "history"],
   workloads: ["workload", "list"],
   nodes: ["node", "list"],
   volumes: ["volume", "list"],

@@ -40,8 +40,7 @@ export async function restore<S extends Subject>(kind: SubjectKind<S>, subject: 
   refuseMixedFlags(call, given, kind.flagsWithSnapshot);
   const [, other] = Object.entries(kind.otherRestores).find(([flag]) => given.includes(flag)) ?? [];
   if (other !== undefined) return other(subject);
-  // `aether workload revert` names the snapshot by an argument.
-  const snapshot = call.args["snapshot"] ?? call.text("snapshot");
+  const snapshot = call.text("snapshot");
   if (snapshot !== undefined) return replaceData(subject, await kind.planRevert(subject, checkedSnapshot(snapshot)));
   return replaceData(subject, await (given.includes("undo") ? kind.planUndo(subject) : kind.planRestore(subject)));
 }

@@ -19,11 +19,23 @@ const respellings: readonly Respelling[] = table.split("\n").flatMap((row) => {
   const today = spans(right);
   return spans(left).map((before, index) => ({ before, now: today[index] ?? today[0] ?? "" }));
 });
-const ofCommands = respellings.filter(({ before }) => !before.includes(" -"));
-const ofFlags = respellings.filter(({ before }) => before.includes(" -"));
+const isOfFlag = ({ before, now }: Respelling): boolean =>
+  before.includes(" -") && (now.startsWith("-") || now.startsWith(before.slice(0, before.indexOf(" -"))));
+/** An argument stands before further words, so it must be carried over by its name. */
+const movesArguments = ({ before }: Respelling): boolean => / [A-Z]+ /.test(before);
+
+const ofFlags = respellings.filter(isOfFlag);
+const ofArguments = respellings.filter(movesArguments);
+const ofCommands = respellings.filter((respelling) => !isOfFlag(respelling) && !movesArguments(respelling));
 
 /** A line of the last release, without `aether`, in today's spelling. A line that the table does not have stays as it is. */
-export const respelled = (line: string): string => ofFlags.reduce(respellFlag, respellCommand(line));
+export const respelled = (line: string): string =>
+  ofFlags.reduce(respellFlag, respellCommand(ofArguments.reduce(moveArguments, line)));
+
+function moveArguments(line: string, { before, now }: Respelling): string {
+  const pattern = new RegExp(`^${before.replaceAll(/[A-Z]+/g, "(?<$&>[^ -]\\S*)")}`);
+  return line.replace(pattern, now.replaceAll(/[A-Z]+/g, "$$<$&>"));
+}
 
 /** The longest spelling that the line begins with counts. `…` stands for the verbs of a group, and a word in capitals for an argument. */
 function respellCommand(line: string): string {

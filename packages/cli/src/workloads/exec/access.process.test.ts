@@ -100,7 +100,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
   });
 
   it("shell is a terminal with a size and Ctrl-C, and restores the operator's own", async () => {
-    const pty = spawn("sh", script("was=$(stty -g); aether shell web || echo code $?; [ $was = $(stty -g) ]; echo restored"), {
+    const pty = spawn("sh", script("was=$(stty -g); aether exec web || echo code $?; [ $was = $(stty -g) ]; echo restored"), {
       cwd,
       env,
       cols: 91,

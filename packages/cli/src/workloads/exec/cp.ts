@@ -113,7 +113,7 @@ export async function awaitRemoteSuccess(
   const hintIfRunning =
     code === 127
       ? "copying needs sh and tar inside the workload"
-      : `look inside: aether shell ${ownerName(workload, { fullName })}`;
+      : `look inside: aether exec ${ownerName(workload, { fullName })}`;
   const hint = atRest ? "check the path; at rest no link is followed, and the node needs tar" : hintIfRunning;
   throw new Failure(code === exit.notFound ? code : exit.failed, `${name}: ${why}`, hint);
 }

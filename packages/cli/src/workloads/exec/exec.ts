@@ -1,4 +1,4 @@
-/** `aether exec` and `aether shell`. They differ in the terminal, which `shell` asks for when its own input is one. */
+/** `aether exec`. A shell gets a terminal. A command gets one only on request, because a terminal changes the bytes that pass. */
 import { finished } from "node:stream/promises";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { runToEndSync } from "@aether/system/internal/run-to-end";
@@ -11,11 +11,12 @@ const size = () => ({ columns: process.stdout.columns || 80, rows: process.stdou
 
 export const run: Run = async (call, shell) => {
   const { context, instance, stale } = await findRunning(call, shell, call.arg("workload"));
-  const atTerminal = call.command.path[0] === "shell" && shell.inIsTerminal;
+  const command = call.texts("command");
+  const atTerminal = (command.length === 0 || call.switched("terminal")) && shell.inIsTerminal;
   const { end, stdout, stderr, exited } = await openStream(context, instance, {
     t: "exec",
     placement: instance.placement,
-    command: call.texts("command"),
+    command,
     stale,
     ...(atTerminal && { terminal: { name: shell.env["TERM"] || "xterm", ...size() } }),
   });

@@ -13,7 +13,7 @@ import { promoteCandidate } from "./progress.ts";
 import { visibleService } from "./state.ts";
 
 export const noDeployment = (id: string): Rejection =>
-  reject("not_found", `there is no deployment ${id}`, "see: aether app deployment list");
+  reject("not_found", `there is no deployment ${id}`, "see: aether app history");
 
 export const visibleDeployment = (world: World, caller: Identity, id: string): Deployment | undefined =>
   visibleService(world, caller, serviceOf(id)) && world.get(deployments, id);

@@ -401,7 +401,7 @@ function waitForInstallerAlone(tx: MachineTx): Wait | null {
 function waitForImage(tx: MachineTx): Wait {
   const rebootFault = tx.row.reboot === null ? null : (tx.row.report?.fault ?? null);
   const note = rebootFault === null ? "" : ` (its agent cannot do that: ${rebootFault})`;
-  return { for: `it to boot the image${note}`, next: `aether machine power ${tx.id} boot --boot-source usb` };
+  return { for: `it to boot the image${note}`, next: `aether node power ${tx.id} boot --boot-source usb` };
 }
 
 /** Waits only while an installer runs that has not sent its facts. */

@@ -78,7 +78,7 @@ describe("a claim", () => {
     ["user data for a system without cloud-init", idle, {}, 'contents = "cloud-init"'],
     ["a secret of the members", undefined, { userData: "bmc/root" }, "another folder"],
     ["a secret that is missing", undefined, { userData: "none" }, "aether secret list"],
-    ["a class that is missing", undefined, { class: "none" }, "aether fleet class list"],
+    ["a class that is missing", undefined, { class: "none" }, "aether fleet list class"],
   ])("is refused for %s", (_what, fleet, fields, hint) => {
     expect(benchWith(1, fleet).claim("a", fields)).toMatchObject({ hint: expect.stringContaining(hint) });
     expect(registry.command("ClaimMachine")?.tenants).toBeUndefined();

@@ -67,7 +67,7 @@ const hasCloudInit = (system: System): boolean => system.driver === "image" && s
 
 function validateClaim(world: World, { class: name, userData }: typeof ClaimMachine.Type): Rejection | null {
   const resolved = resolveClass(world, name);
-  if (typeof resolved === "string") return reject("not_found", resolved, "see: aether fleet class list");
+  if (typeof resolved === "string") return reject("not_found", resolved, "see: aether fleet list class");
   // The claim's user is root there, and would get the secrets of whatever is placed on the machine.
   if (resolved.nodeClass.runsWorkloads)
     return reject("invalid", `the machines of class ${name} run workloads`, "claim from a class with runs_workloads = false");

@@ -32,7 +32,7 @@ export function recordChoice(tx: MachineTx, options: VerbOptions, { keepsProfile
   // `resolveClass` returns a message if the class does not exist, has no install profile, or names an object that does not exist.
   const resolved = resolveClass(tx.world, className);
   if (typeof resolved === "string")
-    return reject("conflict", resolved, "name another with --class; aether fleet class list shows them");
+    return reject("conflict", resolved, "name another with --class; aether fleet list class shows them");
   const choice = {
     class: className,
     pool: options.pool ?? present?.pool ?? "default",

@@ -267,7 +267,7 @@ function explainUnreadyData(world: World, stem: string): string | null {
   const [snapshot] = world.by(vmSnapshots, "reverting", stem);
   if (snapshot === undefined) return null;
   const name = snapshotNameOf(snapshot.id);
-  const ways = `To finish: aether workload revert ${nameOfWorkload(world, stem)} ${name}; to start it as it is: aether workload snapshot remove ${nameOfWorkload(world, stem)} ${name}`;
+  const ways = `To finish: aether workload restore ${nameOfWorkload(world, stem)} --snapshot ${name}; to start it as it is: aether workload snapshot remove ${nameOfWorkload(world, stem)} ${name}`;
   return `a revert was cut short, so its disks may be of two moments. ${ways}`;
 }
 

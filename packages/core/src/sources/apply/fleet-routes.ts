@@ -112,7 +112,7 @@ export const declarationRoutes = routeGroup(
           name.slice(0, 64),
           all.map((object) => object.name),
         );
-        const hint = near === undefined ? "see: aether fleet export" : `did you mean ${near}?`;
+        const hint = near === undefined ? "see: aether export" : `did you mean ${near}?`;
         return (
           all.find((object) => object.name === name) ??
           reject("not_found", `there is no ${objectText(kind, name.slice(0, 64))}`, hint)

@@ -73,7 +73,7 @@ function chooseSecret(world: World, { workload, logins }: PasswordTarget, isRoot
     return reject(
       "invalid",
       `${name} has no variable such as ${isRoot ? "MARIADB_ROOT_PASSWORD" : "POSTGRES_PASSWORD or MARIADB_PASSWORD"}`,
-      isRoot ? "leave out --root" : `change the password inside the database: aether shell ${name}`,
+      isRoot ? "leave out --root" : `change the password inside the database: aether exec ${name}`,
     );
   return (
     login.secret ??

@@ -12,6 +12,6 @@ export function screenRefusal(world: World, placement: PlacementRow): Rejection 
   return reject(
     "conflict",
     "only a virtual machine of QEMU's type q35 has a screen",
-    `aether shell ${nameOfWorkload(world, placement.workload)}`,
+    `aether exec ${nameOfWorkload(world, placement.workload)}`,
   );
 }

@@ -79,7 +79,9 @@ function SnapshotTools({ workload, snapshot }: { readonly workload: string; read
             label="Revert"
             question={`Put ${instance} back to ${name}?`}
             kind="danger"
-            command={({ keep }) => aether`workload revert ${instance} ${name} --keep-definition?${keep !== undefined}`}
+            command={({ keep }) =>
+              aether`workload restore ${instance} --snapshot ${name} --keep-definition?${keep !== undefined}`
+            }
             path={apiPaths.vmSnapshots.revert(id)}
             body={({ keep }) => ({ keepDefinition: keep !== undefined })}
             follow={`workload/${workload}`}

@@ -110,18 +110,6 @@ const verbs = defineBackupCommands({
 export const machineBackupCommands: readonly CommandSpec[] = [
   ...verbs,
   {
-    path: ["workload", "revert"],
-    summary: "Put a virtual machine back to a snapshot",
-    about:
-      "It replaces all that the machine has written since, so it asks first. The machine\n" +
-      "stops, and boots from the snapshot's disks. All snapshots stay, and so does the\ndata of attached volumes.",
-    examples: [{ line: "aether workload revert office before-update", about: "" }],
-    args: [machine, snapshotArgument("workload")],
-    flags: [{ name: "keep-definition", kind: "switch", about: "revert only the disks" }, yes, ...following],
-    outputs: tableAndJson,
-    load: async () => ({ run: (await import("./kind.ts")).runVerb("restore") }),
-  },
-  {
     path: ["workload", "template"],
     summary: "Stop a virtual machine, and keep it as a template for clones",
     about:

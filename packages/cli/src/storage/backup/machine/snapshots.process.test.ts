@@ -150,8 +150,10 @@ describe.skipIf(!canRunGuests || !has("swtpm"))("a machine with three disks and 
     await write("second");
     await run("192MiB");
     expect(await inGuest(`${notes}; ${tpmBoots}`)).toEqual(["second", "second", "second", "2"]);
-    expect((await operator.run("workload", "revert", "pc", "one")).stderr).toMatch(/snapshot one .* former resources[^]*--yes/);
-    await withCrash(["workload", "revert", "pc", "one", "--yes"], async () => {
+    expect((await operator.run("workload", "restore", "pc", "--snapshot", "one")).stderr).toMatch(
+      /snapshot one .* former resources[^]*--yes/,
+    );
+    await withCrash(["workload", "restore", "pc", "--snapshot", "one", "--yes"], async () => {
       const [data = ""] = onNode("volumes/pc.0.data/disk.raw");
       expect(execFileSync("debugfs", ["-R", "cat /note", data], { encoding: "utf8", stdio: "pipe" })).toBe("first\n");
       expect(await aether("workload", "show", "pc")).toContain("is being restored");

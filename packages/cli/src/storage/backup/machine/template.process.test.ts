@@ -76,7 +76,7 @@ describe.skipIf(!canRunGuests)("a machine on two nodes", { timeout: 600_000 }, (
     await write("pc", "second");
     await migrate("pc");
     expect(await read("pc")).toEqual(["second", "second"]);
-    await aether("workload", "revert", "pc", "one", "--yes");
+    await aether("workload", "restore", "pc", "--snapshot", "one", "--yes");
     expect(await read("pc")).toEqual(["first", "first"]);
   });
 

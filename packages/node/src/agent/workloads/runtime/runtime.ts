@@ -208,7 +208,7 @@ export interface Runtime {
   discardKept?(place: Pick<Task, "id" | "folder">): Promise<void>;
   /** Frees all but its log, its volumes and what is set aside. */
   remove(task: Task): Promise<void>;
-  /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */
+  /** Runs a command inside a running task: for health checks, `exec` and `cp`. */
   exec(task: Task, inputs: Inputs, request: ExecRequest): Promise<Execution>;
   /** A new RFB connection to the display of a running machine. */
   openScreen?(task: Task): Promise<Duplex>;

@@ -27,7 +27,7 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.labels deploy.labels service.label_file service.annotations":
     "only the hosts in Traefik's and Caddy's labels count; for another proxy write x-aether: {routes: [{host: NAME}]}",
   "service.logging": "read its output with: aether logs SERVICE",
-  "service.tty service.stdin_open": "its input is empty; for a terminal: aether shell SERVICE",
+  "service.tty service.stdin_open": "its input is empty; for a terminal: aether exec SERVICE",
   "service.init": "its command is process 1; put an init such as tini into the image",
   "service.dns service.dns_opt service.dns_search service.extra_hosts service.external_links":
     "it asks the cluster's resolver, then the node's: put the names into DNS",

@@ -1,4 +1,4 @@
-/** What `exec`, `shell` and `cp` need of every engine. */
+/** What `exec` and `cp` need of every engine. */
 import { randomBytes } from "node:crypto";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
