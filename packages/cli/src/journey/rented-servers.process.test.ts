@@ -258,7 +258,7 @@ function replacement(): void {
   step("the database's host is not replaced while no other node can take its volume", async () => {
     const printed = await rented.aether(replaceByDelta, exit.rejected);
     expect(printed).toContain("db.0.db-data cannot move");
-    expect(printed).toMatch(/volume db\.0\.db-data is deleted \(.*256 MiB on n1, no backup\)/);
+    expect(printed).toMatch(/volume notes\/db\.0\.db-data is deleted \(.*256 MiB on n1, no backup\)/);
     await visitor.untilVisited();
   });
 

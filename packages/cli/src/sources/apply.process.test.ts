@@ -157,10 +157,10 @@ describe("data at stake", { timeout: 400_000 }, () => {
 
   it("a removed application's data goes to another only by name", async () => {
     await aether(`deploy ${blueprint("one")}`);
-    expect(await aether("app remove one --yes")).toMatch(leftUnused("pg.0.data"));
+    expect(await aether("app remove one --yes")).toMatch(leftUnused("one/pg.0.data"));
     expect(await aether(`deploy ${blueprint("two")} --dry-run`)).toMatch(/pg starts with an empty volume.*from = "one\/pg"/);
     const taking = blueprint("two", 'from = "one/pg"\n');
-    const handedOver = "volume pg.0.data goes with its data from application one to application two";
+    const handedOver = "volume one/pg.0.data goes with its data from application one to application two";
     expect(await aether(`deploy ${taking} --dry-run`)).toContain(handedOver);
     await aether(`deploy ${taking}`);
     await expectWriter("pg", "one\n");

@@ -231,7 +231,7 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
     await destroyAndKeepSecret(operator);
     appendFileSync(operator.file, `[security]\n${secretLine}\n`);
     const printed = await bootstrap(` --from-backup ${at("copy.git")}@${beforeFirstRun}`);
-    expect(printed).toMatch(/still down:\n +shop\/db: the data of volume db.0.data is missing/);
+    expect(printed).toMatch(/still down:\n +shop\/db: the data of volume shop\/db.0.data is missing/);
     expect(printed).toContain("aether volume restore ran.0.data");
     expect(printed).not.toContain("idle.0.data");
     expect(await aether("app restore shop --yes")).not.toContain("present data");

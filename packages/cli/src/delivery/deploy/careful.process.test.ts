@@ -84,7 +84,7 @@ describe("three instances with volumes", { timeout: 200_000 }, () => {
   it("wait at a gate after the first, until a person promotes the release", async () => {
     const deployed = await deploy("two", 'healthy_for = "1s", gate = true');
     expectExit(deployed, exit.done);
-    expect(deployed.stdout).toContain("aether app promote db.3");
+    expect(deployed.stdout).toContain("aether app promote shop/db.3");
     const status = await operator.succeed("app", "status", "db.3");
     expect(oneLine(status)).toMatch(/db\.0 runs release 3.*db\.1 still has release 1.*db\.2 still has release 1/);
     expect(readStarts()).toMatch(/ one two$/);

@@ -90,7 +90,7 @@ describe.skipIf(chromiumPath === undefined)("a failure", { timeout: 240_000 }, (
   });
 
   it("is not invited by scaling a database: the command and the dialog say what starts empty", async () => {
-    const warning = "volume db.1.data starts empty; the data is in db.0.data";
+    const warning = "volume blog/db.1.data starts empty; the data is in blog/db.0.data";
     await typed("aether git suspend fleet --reason scaling");
     await tab.goTo("#/applications/blog");
     await tab.page.getByRole("row", { name: /^db / }).getByRole("button", { name: "Scale…" }).click();

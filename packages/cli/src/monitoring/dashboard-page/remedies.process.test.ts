@@ -90,7 +90,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
   it("restores an application, and undoes that", async () => {
     await tab.goTo("#/applications/notes");
     await press("Backups", "Restore");
-    await agree("Restore", /the present data of web.0.data .* is kept for a day/, "notes");
+    await agree("Restore", /the present data of notes\/web.0.data .* is kept for a day/, "notes");
     await expect.poll(() => visit(), patiently).toBe("rows: /saved");
     await press("Backups", "Undo the restore");
     await agree("Undo the restore", /what it held until/, "notes");
