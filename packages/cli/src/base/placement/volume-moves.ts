@@ -3,6 +3,7 @@ import type { DrainMove } from "@aether/core/internal/migration/volume/drain";
 import { clientOf, type Api } from "../context/api.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
+import { lookUpFullNames } from "../names/lookup.ts";
 
 export interface MovesProgress {
   readonly text: string;
@@ -19,6 +20,7 @@ export class VolumeMoves {
   readonly #report: (line: string) => void;
   readonly #knownToStay: readonly string[];
   readonly #states = new Map<string, DrainMove["state"]>();
+  readonly #names = new Map<string, string>();
   #text = "";
 
   /** The volumes in `knownToStay` are neither reported nor waited for. */
@@ -33,9 +35,10 @@ export class VolumeMoves {
   async poll(): Promise<MovesProgress | undefined> {
     const { moves: all } = await clientOf(this.#api).volumeMigrations.ofDrain(this.#node);
     const moves = all.filter(({ volumes }) => volumes.some((id) => !this.#knownToStay.includes(id)));
+    await this.#learnNames(moves);
     this.#reportChanges(moves);
     const failed = moves.find(({ state }) => state === "failed");
-    if (failed !== undefined) throw describeFailure(this.#node, failed);
+    if (failed !== undefined) throw describeFailure(this.#node, this.#nameAll(failed.volumes), failed);
     const open = moves.filter(({ state }) => state !== "staying");
     this.open = new Set(open.flatMap(({ volumes }) => volumes));
     // The migrations that are under way come first.
@@ -43,8 +46,18 @@ export class VolumeMoves {
     if (first === undefined) return undefined;
     const before = this.#text;
     const more = open.length > 1 ? `; ${open.length - 1} more to go` : "";
-    this.#text = printable(`${first.volumes.join(", ")}: ${first.detail}${more}`);
+    this.#text = printable(`${this.#nameAll(first.volumes)}: ${first.detail}${more}`);
     return { text: this.#text, advanced: this.#text !== before, busy: first.state !== "waiting" };
+  }
+
+  async #learnNames(moves: readonly DrainMove[]): Promise<void> {
+    const ids = moves.flatMap(({ volumes }) => volumes).filter((id) => !this.#names.has(id));
+    const nameOf = await lookUpFullNames(this.#api, "volume", ids);
+    for (const id of ids) this.#names.set(id, nameOf(id));
+  }
+
+  #nameAll(ids: readonly string[]): string {
+    return ids.map((id) => this.#names.get(id) ?? id).join(", ");
   }
 
   #reportChanges(moves: readonly DrainMove[]): void {
@@ -53,16 +66,16 @@ export class VolumeMoves {
       // A small volume can get from `waiting` to its new node between two polls.
       const { state, detail } = listed.get(id) ?? { state: "moved", detail: "" };
       if (state === this.#states.get(id)) continue;
-      if (state === "moved") this.#report(`${id} has moved`);
-      if (state === "staying") this.#report(printable(`${id} cannot move: ${detail}`));
+      if (state === "moved") this.#report(`${this.#nameAll([id])} has moved`);
+      if (state === "staying") this.#report(printable(`${this.#nameAll([id])} cannot move: ${detail}`));
       this.#states.set(id, state);
     }
   }
 }
 
-const describeFailure = (node: string, { volumes, detail, operation }: DrainMove): Failure =>
+const describeFailure = (node: string, names: string, { detail, operation }: DrainMove): Failure =>
   new Failure(
     exit.failed,
-    printable(`the migration of ${volumes.join(", ")} has failed, and ${node} is not drained: ${detail}`),
+    printable(`the migration of ${names} has failed, and ${node} is not drained: ${detail}`),
     `see: aether operation show ${operation}; then run this again, or give the drain up: aether node undrain ${node}`,
   );

@@ -32,9 +32,9 @@ export function listCopyPlanRows(name: string, plan: AppCopyPlan): readonly (rea
   return rows.filter(([, lines]) => lines.length > 0);
 }
 
-function formatVolume({ name, from, usedBytes }: AppCopyPlan["volumes"][number]): string {
+function formatVolume({ name, from, fromName = from ?? "", usedBytes }: AppCopyPlan["volumes"][number]): string {
   if (from === null) return `${name} starts empty`;
-  return usedBytes === null ? `${name} from ${from}` : `${name} from ${from}, ${bytesText(usedBytes)}`;
+  return usedBytes === null ? `${name} from ${fromName}` : `${name} from ${fromName}, ${bytesText(usedBytes)}`;
 }
 
 /** A volume without a size reserves nothing, so the reservation does not tell the room. */

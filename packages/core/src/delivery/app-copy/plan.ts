@@ -6,6 +6,7 @@ import { usedBytesOf } from "../../storage/volume/usage.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { isReader, slotOf, volumeIdOf } from "../../workloads/spec/storage.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { CopyBlueprint, Original } from "./blueprint.ts";
 import type { CopyRequest } from "./commands.ts";
 import type { Filling } from "./events.ts";
@@ -55,7 +56,8 @@ export function pairVolumes(
         };
         const name = entry.ofApplication === undefined ? `${original.name}.${slot}.${entry.name}` : entry.name;
         const usedBytes = backup === undefined ? 0 : (backup?.bytes ?? measure(world, from));
-        const shown = { name, from: backup === undefined ? null : from, sizeBytes: entry.sizeBytes, usedBytes };
+        const fromName = backup === undefined ? {} : { fromName: nameOfVolume(world, from) };
+        const shown = { name, from: backup === undefined ? null : from, ...fromName, sizeBytes: entry.sizeBytes, usedBytes };
         byId.set(into, { shown, filling: backup === undefined ? undefined : filling });
       }
     }

@@ -14,7 +14,13 @@ export const AppCopyPlan = Schema.Struct({
   services: Schema.Array(Schema.Struct({ name: Text, instances: Count })),
   /** `from` is null for a volume that starts empty. `usedBytes` is null if it is not known. */
   volumes: Schema.Array(
-    Schema.Struct({ name: Text, from: Schema.NullOr(Text), sizeBytes: Count, usedBytes: Schema.NullOr(Count) }),
+    Schema.Struct({
+      name: Text,
+      from: Schema.NullOr(Text),
+      fromName: Schema.optionalKey(Text),
+      sizeBytes: Count,
+      usedBytes: Schema.NullOr(Count),
+    }),
   ),
   /** What the copy reserves. */
   room: Schema.Struct({ cpuMillis: Count, memoryBytes: Count, diskBytes: Count }),

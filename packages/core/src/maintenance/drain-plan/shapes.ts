@@ -8,7 +8,7 @@ const Text = Schema.String;
 export const PlannedMove = named(
   "PlannedVolumeMove",
   Schema.Struct({
-    volumes: Schema.Array(Schema.Struct({ id: Text, sizeBytes: Count })),
+    volumes: Schema.Array(Schema.Struct({ id: Text, fullName: Schema.optionalKey(Text), sizeBytes: Count })),
     /** The instances that have them now. */
     users: Schema.Array(Text),
     /** The best bidder at this moment. It is absent if they cannot move, or a migration that has them has no target yet. */

@@ -8,6 +8,7 @@ import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { PlannedMove } from "./shapes.ts";
 import { explainHeldStop, tiesTo } from "./availability.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
+import { shownVolumeName } from "../../workloads/names/words.ts";
 
 export interface DrainStep {
   readonly instance: string;
@@ -89,8 +90,8 @@ export async function planSteps(reads: DrainReads, { nodes, pool, keepsVolumes }
 
 /** "db.0.data (1 GiB) moves to n3", or why it does not. */
 export function formatMove({ volumes, to, whyNot, movesDisk }: PlannedMove): string {
-  if (whyNot !== undefined) return `${volumes.map(({ id }) => id).join(", ")} cannot move: ${whyNot}`;
-  const names = volumes.map(({ id, sizeBytes }) => `${id} (${bytesText(sizeBytes)})`).join(", ");
+  if (whyNot !== undefined) return `${volumes.map(shownVolumeName).join(", ")} cannot move: ${whyNot}`;
+  const names = volumes.map(({ id, fullName = id, sizeBytes }) => `${fullName} (${bytesText(sizeBytes)})`).join(", ");
   const verb = volumes.length === 1 ? "moves" : "move";
   if (movesDisk !== true) return `${names} ${verb} to ${to ?? "another node"}`;
   return `${names} ${verb} to ${to ?? "a new node in the same zone"} with the cloud disk, and nothing is copied`;

@@ -10,6 +10,7 @@ import { showLeftBehind } from "../../scheduling/mobility/left-behind.ts";
 import { holdsUpDrain } from "../../scheduling/mobility/migratable.ts";
 import { usersOfVolume, isResponding } from "../../storage/failover/volume-failover.ts";
 import { listTiedVolumes, type Volume } from "../../storage/volume/state.ts";
+import { volumeNameField } from "../../workloads/names/resolve.ts";
 import { Tallies } from "../../workloads/auction/reasons.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/placement/eligibility.ts";
@@ -130,7 +131,8 @@ function stopsForDrain(world: World, volume: Volume): boolean {
 
 function showVolumes(world: World, volumes: readonly { readonly id: string }[]): PlannedMove {
   const users = volumes.flatMap(({ id }) => usersOfVolume(world, id)).map(({ id }) => instanceOf(id));
-  return { volumes: volumes.map(({ id }) => ({ id, sizeBytes: roomBytesOf(world, id) })), users: [...new Set(users)].toSorted() };
+  const sized = volumes.map(({ id }) => ({ id, ...volumeNameField(world, id), sizeBytes: roomBytesOf(world, id) }));
+  return { volumes: sized, users: [...new Set(users)].toSorted() };
 }
 
 function selectNodes(world: World, plan: MovePlan) {

@@ -12,6 +12,7 @@ import { isSetting, listHoldingVolumes } from "./holders.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { fingerprintOf, followsOffers, type SecretRow, sealedAt, secrets } from "./state.ts";
 import { isSealedSecret } from "../spec/sealed-values.ts";
+import { nameOfVolume } from "../names/resolve.ts";
 
 /** `followsProject`, of level 9: a deployment has set the value, so the next one may change it. Otherwise it counts as set by hand. */
 const Desired = Schema.Struct({ sealed: Schema.NullOr(Sealed), followsProject: Schema.optionalKey(Schema.Literal(true)) });
@@ -37,7 +38,7 @@ export const secretBackup: BackupCodec<SecretRow> = {
     const remedy = `to restore it all the same: aether backup restore COMMIT --only secret/${id}`;
     const holding = isSetting(id, world.get(secrets, id)?.row) ? [] : listHoldingVolumes(world, id);
     const volume = holding.find((each) => isChosen(volumes.name, each));
-    if (volume !== undefined) return `it belongs to the data in ${volume}; ${remedy}`;
+    if (volume !== undefined) return `it belongs to the data in ${nameOfVolume(world, volume)}; ${remedy}`;
     const routing = world.by(routings, "secret", id).find((each) => goals.get(services.name)?.has(each.id));
     return routing === undefined ? null : `it holds the passwords of a route of ${fullNameOf(world, routing.id)}; ${remedy}`;
   },

@@ -30,7 +30,7 @@ export async function planRestore(machine: Machine): Promise<Restore> {
   const { disks } = await clientOf(api).vmBackups.get(name);
   const volumes = disks.filter((disk) => names.includes(disk.name)).map(({ volume }) => volume);
   const others = disks.filter(({ volume }) => !volumes.includes(volume));
-  const lacking = others.map(({ volume }) => `note: the backup does not have ${volume}, which keeps its present data\n`);
+  const lacking = others.map((disk) => `note: the backup does not have the disk ${disk.name}, which keeps its present data\n`);
   const node = call.text("node");
   const { fates, secrets, consent } = await readPlan(machine, volumes, { node });
 
