@@ -20,7 +20,7 @@ import { memory } from "../workloads/scheduler/testing/market.ts";
 import { ask, report, restore, shown } from "./jobs/testing/job-market.ts";
 import { locateGroup } from "@aether/core/internal/storage/claim/application-volumes";
 import { SuccessorChosen } from "@aether/core/internal/workloads/successor/events";
-import { withNames } from "@aether/core/internal/monitoring/finding/named-finding";
+import { subjectName } from "@aether/core/internal/monitoring/finding/named-finding";
 
 const id = "shop._app.uploads";
 const backup = '[volumes.backup]\nrepository = "/backups"\npassword = "${secrets:restic}"\n';
@@ -353,7 +353,7 @@ describe("the other volumes of its users", () => {
       withOwn(name, `constraints = { nodes = ["${node}"] }`).replace('{ name = "uploads", path = "data" }, ', "");
     const site = await deployed(apart("web", "a1") + apart("db", "a2"));
     expect(site.refusal(site.command(volume() + withOwn("web") + withOwn("db")))).toContain(
-      "web.0.own is on a1, and db.0.own on a2",
+      "shop/web.0.own is on a1, and shop/db.0.own on a2",
     );
   });
 
@@ -554,6 +554,5 @@ it("health names an application's volume that has no backup", async () => {
 
 it("a finding calls an application's volume by its full name", async () => {
   const { world } = await deployed();
-  const finding = { summary: `volume ${id} is full`, next: { when: "", command: "" } };
-  expect(withNames(world, "volume", id, finding).summary).toBe("volume shop/uploads is full");
+  expect(subjectName(world, "volume", id)).toBe("shop/uploads");
 });

@@ -127,7 +127,7 @@ describe("help", () => {
     ];
     for (const path of paths) {
       const text = renderHelp(path, commands, groups);
-      expect(text.split("\n")[2]).toBe("Examples");
+      expect(text.split("\n")[2]).toBe(path.length === 0 ? "Every week" : "Examples");
     }
   });
 

@@ -69,7 +69,9 @@ export function parseCommandLine(words: readonly string[], commands: readonly Co
   const line = splitAtPath(rewriteHabits(words), table);
   const { path } = line;
   const command = findByPath(path, commands);
-  if (command === undefined && asksOnlyForHelp(line)) return { kind: "help", path };
+  // The verbs of such a group would hide that what most people want is in another.
+  const leadsElsewhere = line.stopWord === undefined && findByPath(path, groups)?.firstExamples !== undefined;
+  if (command === undefined && (leadsElsewhere || asksOnlyForHelp(line))) return { kind: "help", path };
   if (command === undefined) throw missingCommand(line, table);
   try {
     return parseCall(command, line.otherWords);

@@ -26,7 +26,7 @@ const number = (name: string, about: string): Flag => ({ name, kind: "integer", 
 
 const following = [detach, timeout("how long to follow without progress (30m)")];
 const choice: readonly Flag[] = [
-  { ...text("class", "give it this class, whatever the rules say"), completion: "class" },
+  { ...text("class", "give it this class, whatever the rules say"), completion: "fleet-object" },
   text("pool", "and this pool"),
   { ...text("node", "and this name for its node"), placeholder: "NAME" },
 ];
@@ -69,7 +69,7 @@ export const machineCommands: readonly CommandSpec[] = [
     args: [],
     flags: [
       { ...text("phase", "only machines in this phase"), completion: phases },
-      { ...text("class", "only machines of this class"), completion: "class" },
+      { ...text("class", "only machines of this class"), completion: "fleet-object" },
       text("pool", "only machines of this pool"),
       toggle("held", "only those that wait for a person"),
       watch("follow changes until Ctrl-C; in a pipe, one line for each"),

@@ -242,7 +242,9 @@ describe("aether app rename", () => {
     bench.settle();
     bench.must(RenameApplication.of("shop", { to: "store" }));
     expect(bench.world.get(volumes, "db.0.data")?.row.keptFor).toBe("store");
-    expect(bench.answerTo(RenameService.of("web", { to: "db" }))).toContain("volume db.0.data is kept from an earlier store/db");
+    expect(bench.answerTo(RenameService.of("web", { to: "db" }))).toContain(
+      "volume store/db.0.data is kept from an earlier store/db",
+    );
   });
 
   it("is drift for an owner, which keeps the application", () => {

@@ -26,7 +26,7 @@ import { objectsIn, type Texts } from "../testing/files.ts";
 import { findStakesOfEvents } from "./find.ts";
 
 const confirmed = { confirmVolumes: ["db.0.data"] };
-const losesBackups = { reason: "conflict", message: expect.stringContaining("volume db.0.data loses backups sooner") };
+const losesBackups = { reason: "conflict", message: expect.stringContaining("volume shop/db.0.data loses backups sooner") };
 const isAccepted = { events: expect.any(Array) };
 
 const shopWith = (keys: string, more = ""): Texts => ({

@@ -110,7 +110,7 @@ describe("a blueprint", () => {
     const bench = withFiles(shop("db", serviceVolumeText()));
     expect(bench.stakes(shop("pg", serviceVolumeText()), owned).asks).toEqual(["pg.0.data"]);
     const second = `${serviceVolumeText()}[[services]]\nname = "cache"\ncommand = ["serve"]\n${serviceVolumeText()}`;
-    expect(bench.stakes(shop("db", second), owned)).toEqual({ lines: ["volume cache.0.data starts empty"], asks: [] });
+    expect(bench.stakes(shop("db", second), owned)).toEqual({ lines: ["volume shop/cache.0.data starts empty"], asks: [] });
   });
 
   it("names the services and routes that stop serving", () => {

@@ -73,9 +73,11 @@ describe("a renamed volume", () => {
 
   it("is refused in a blueprint, and so is the rollback that would leave the new volume", () => {
     const bench = withApplication();
-    expect(bench.ask(bench.deploy("one", "pgdata"))).toBe(leftUnused);
-    expect(bench.ask(bench.deploy("one", "pgdata"), confirmed)).toBe("ok");
-    expect(bench.ask(RevertService.of("db", {}))).toContain("volume db.0.pgdata is left unused");
+    expect(bench.ask(bench.deploy("one", "pgdata"))).toBe(leftUnused.replace("db.", "one/db."));
+    const byName = { ...bench.deploy("one", "pgdata"), confirmVolumes: ["two/db.0.data"] };
+    expect(bench.try(byName)).toMatchObject({ rejected: true, hint: expect.stringContaining("--confirm-volume one/db.0.data") });
+    expect(bench.ask(bench.deploy("one", "pgdata"), { confirmVolumes: ["one/db.0.data"] })).toBe("ok");
+    expect(bench.ask(RevertService.of("db", {}))).toContain("volume one/db.0.pgdata is left unused");
     expect(bench.ask(RevertService.of("db", { confirmVolumes: ["db.0.pgdata"] }))).toBe("ok");
   });
 
@@ -91,7 +93,9 @@ describe("a renamed volume", () => {
 
 it("a renamed service is refused while the old one would run on with the data", () => {
   const bench = withApplication();
-  expect(bench.ask(bench.deploy("one", "data", "pg"))).toContain("volume pg.0.data starts empty; the data is in db.0.data");
+  expect(bench.ask(bench.deploy("one", "data", "pg"))).toContain(
+    "volume one/pg.0.data starts empty; the data is in one/db.0.data",
+  );
   expect(bench.ask(bench.deploy("one", "data", "pg"), { confirmVolumes: ["pg.0.data"] })).toBe("ok");
 });
 
@@ -136,7 +140,7 @@ describe("the data of a removed application", () => {
     bench.ask(RemoveService.of("db", {}));
     return bench;
   }
-  const toWorkload = "volume db.0.data goes with its data from application one to workload db";
+  const toWorkload = "volume one/db.0.data goes with its data from application one to workload db";
 
   it("goes back to that application unasked", () => {
     const bench = withRemoved();
@@ -149,7 +153,7 @@ describe("the data of a removed application", () => {
     expect(bench.preview(bench.deploy("two"))).toEqual(["volume two/db.0.data starts empty"]);
     expect(bench.try(bench.declare("data"))).toMatchObject({
       message: expect.stringContaining(toWorkload),
-      hint: expect.stringMatching(/--confirm-volume db.0.data.*aether volume remove db.0.data/),
+      hint: expect.stringMatching(/--confirm-volume one\/db.0.data.*aether volume remove one\/db.0.data/),
     });
   });
 
@@ -171,7 +175,7 @@ describe("the data of a removed application", () => {
     const bench = withRemoved();
     bench.must(DeleteVolume.of("db.0.data", {}));
     bench.apply([VolumeDeleted.of("db.0.data", {})]);
-    expect(bench.preview(bench.deploy("two"))).toEqual(["volume db.0.data starts empty"]);
+    expect(bench.preview(bench.deploy("two"))).toEqual(["volume two/db.0.data starts empty"]);
   });
 
   it("keeps its owner in a backup of the cluster", () => {
@@ -198,7 +202,7 @@ describe("a command whose own words name what happens", () => {
   it("scales, and cancels a deployment", () => {
     const bench = withApplication();
     const scale = (total: number) => ScaleService.of("db", { total, floor: total, cause: "a test" });
-    expect(bench.preview(scale(2))).toEqual(["volume db.1.data starts empty; the data is in db.0.data"]);
+    expect(bench.preview(scale(2))).toEqual(["volume one/db.1.data starts empty; the data is in one/db.0.data"]);
     expect([bench.ask(scale(2), { confirmVolumes: ["db.1.data"] }), bench.ask(scale(1))]).toEqual(["ok", "ok"]);
     bench.must({ ...bench.deploy("one", "pgdata"), confirmVolumes: ["db.0.data", "db.1.data"] });
     expect(bench.ask(RollBackDeployment.of("db.2", {}))).toBe("ok");
@@ -207,7 +211,7 @@ describe("a command whose own words name what happens", () => {
 
 describe("a further instance beside one that has data", () => {
   const scale = (total: number) => ScaleService.of("db", { total, floor: total, cause: "a test" });
-  const split = "data is at stake: volume db.1.data starts empty; the data is in db.0.data";
+  const split = "data is at stake: volume one/db.1.data starts empty; the data is in one/db.0.data";
   const asks = (first: string, next: string): readonly string[] => {
     const bench = new Bench();
     bench.run({ "db.toml": first });

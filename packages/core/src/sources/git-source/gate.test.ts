@@ -110,7 +110,11 @@ describe("pruning waits", () => {
 
   it.each<[string, Texts, string]>([
     ["a workload with data", database(), leftUnused],
-    ["a service with data", { "shop.toml": blueprintText("shop", serviceVolumeText(), "db") }, leftUnused],
+    [
+      "a service with data",
+      { "shop.toml": blueprintText("shop", serviceVolumeText(), "db") },
+      leftUnused.replace("db.", "shop/db."),
+    ],
     ["a workload that serves", { "web.toml": workloadText(port) }, "web stops serving"],
     ["an entrance", { "entrances.toml": "[entrances.a1]" }, "it closes the entrance on a1"],
   ])("for %s", (_title, texts, reason) => {

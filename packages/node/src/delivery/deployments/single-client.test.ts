@@ -39,7 +39,7 @@ it("errors that only the visitor gets leave the decision to a person, and the pr
   expect(site.deployment("web.2").rollsBackAt).toBeNull();
   expect(site.probes.length).toBeLessThan(40);
   const finding = deploymentConditions[0]?.check(site.world.get(deployments, "web.2")!.row, "web.2", site.world, 0);
-  expect(finding).toMatchObject({ next: { command: "aether deploy rollback web.2" } });
+  expect(finding).toMatchObject({ next: { command: "aether deploy rollback shop/web.2" } });
 });
 
 async function suspendedInHold(strategy?: Strategy) {

@@ -327,7 +327,7 @@ describe("one instance", () => {
     const site = await servingSite(quorum());
     await site.order("StopWorkloadInstance", "db.2");
     const command = { type: "StartWorkloadInstance", id: "db.2", empty: true };
-    expect(site.refusal(command)).toMatch(/data is at stake: volume db.2.data is emptied; .* is kept for a day/);
+    expect(site.refusal(command)).toMatch(/data is at stake: volume shop\/db.2.data is emptied; .* is kept for a day/);
     expect(site.refusal({ type: "RequestVolumeJob", id: "db.2.data", task: { kind: "empty" } })).toMatch(/^invalid/);
     await site.order("StartWorkloadInstance", "db.2", { empty: true, confirmVolumes: ["db.2.data"] });
     const [job] = site.world.by(volumeJobs, "volume", "db.2.data");

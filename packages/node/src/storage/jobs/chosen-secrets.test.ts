@@ -192,7 +192,7 @@ describe("a database's password from .env", () => {
   it("stays in a restore of the cluster, as the data does", async () => {
     const { world } = await deployed();
     const { kept } = planClusterRestore(registry, world, [], chosenBy(registry, []));
-    expect(kept.find((thing) => thing.id === password)?.why).toContain("it belongs to the data in db.0.data");
+    expect(kept.find((thing) => thing.id === password)?.why).toContain("it belongs to the data in shop/db.0.data");
   });
 
   it("is removed only by force for as long as its data is kept", async () => {

@@ -247,7 +247,7 @@ it("the backup of a whole machine has the secrets of its disks", async () => {
 describe("the restore of the cluster", () => {
   it("keeps a secret unless it is named", async () => {
     const shop = await deployed();
-    expect(shop.planWithoutSecrets().why).toContain("it belongs to the data in db.0.data");
+    expect(shop.planWithoutSecrets().why).toContain("it belongs to the data in shop/db.0.data");
     const backup = [{ noun: "secret", id: path, wanted: { sealed: seal(shop.key, path, Buffer.from("former")) } }];
     const { things } = planRestore(registry, shop.world, backup, chosenBy(registry, ["secret/shop/db"]));
     expect(things).toMatchObject([{ id: path, kind: "changed" }]);
@@ -268,5 +268,7 @@ it("a deployment warns before it generates a password for data that exists", asy
   const shop = await deployed();
   shop.must("RemoveSecret", path, { force: true });
   const { warnings } = await shop.deploy(blueprint(), undefined, { ...generated, dryRun: true });
-  expect(warnings.join()).toContain("the secret shop/db gets a new value, and the data in db.0.data may need the former one");
+  expect(warnings.join()).toContain(
+    "the secret shop/db gets a new value, and the data in shop/db.0.data may need the former one",
+  );
 });

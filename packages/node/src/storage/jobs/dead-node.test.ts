@@ -48,7 +48,7 @@ describe("a restore that a person has agreed to while its node was dead", () => 
       what === "a volume"
         ? refusal(site, "RequestVolumeJob", id, { task: restore, plannedVolumes })
         : refusal(site, "RestoreApplication", "blog", { backup, plannedVolumes });
-    expect(request()).toBe("conflict: db.0.data is available again, and its data may be newer; nothing was replaced");
+    expect(request()).toBe("conflict: blog/db.0.data is available again, and its data may be newer; nothing was replaced");
     await site.contact("a1", "lost");
     expect(request()).toBe("ok");
   });

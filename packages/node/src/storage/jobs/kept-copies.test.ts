@@ -76,7 +76,7 @@ it.for(["has ended", "was aborted"])("a restore waits while its node has the cop
   await site.pass(5_000);
   expect(shown(site, job)).toMatchObject({
     state: "queued",
-    waiting: expect.stringContaining("a2 keeps a copy of db.0.data from a migration; to give that copy up"),
+    waiting: expect.stringContaining("a2 keeps a copy of blog/db.0.data from a migration; to give that copy up"),
   });
 });
 
@@ -92,14 +92,14 @@ describe("data that is set aside beside a kept copy", () => {
   it("is not brought back", async () => {
     const site = await setAsideOnA2();
     keepCopy(site, id, "a2");
-    expect(refusal(site, "RequestVolumeJob", id, { task })).toBe("conflict: a2 keeps a copy of db.0.data from a migration");
+    expect(refusal(site, "RequestVolumeJob", id, { task })).toBe("conflict: a2 keeps a copy of blog/db.0.data from a migration");
   });
 
   it("is not brought back if another volume of its instance could not follow", async () => {
     const site = await setAsideOnA2();
     site.apply([VolumeBound.of("db.0.wal", { node: "a1", driver: "folder", sizeBytes: GiB, tenant: null })]);
     keepCopy(site, "db.0.wal", "a2");
-    expect(refusal(site, "RequestVolumeJob", id, { task })).toBe("conflict: a2 keeps a copy of db.0.wal from a migration");
+    expect(refusal(site, "RequestVolumeJob", id, { task })).toBe("conflict: a2 keeps a copy of blog/db.0.wal from a migration");
   });
 
   it("waits for the copy's deletion if its job was queued before the migration ended", async () => {

@@ -64,14 +64,15 @@ it("a node that has joined since a backup keeps its data through the restore and
   const jobs = await site.restoreUntilSwap(backup);
   expect(listSpools(jobs)).toEqual(["logs.a1.spool"]);
   const restored = jobs.map(({ row }) => row.volume);
-  expect(formatSetRestorePlan(site.sets().volumes, restored)).toContain("no data for logs.a3.spool,");
+  expect(formatSetRestorePlan(site.sets().volumes, restored)).toContain("no data for shop/logs.a3.spool,");
   await site.finishSwaps(jobs);
   await site.order("RestoreApplication", "shop", { backup: site.sets().undo?.id, undo: true });
   expect(listSpools(site.open("rollback"))).toEqual(["logs.a1.spool"]);
 });
 
 describe("a node that returns between the plan of a restore and its request", () => {
-  const refused = "conflict: the restore would now replace logs.a3.spool too, which its plan did not name; nothing was replaced";
+  const refused =
+    "conflict: the restore would now replace shop/logs.a3.spool too, which its plan did not name; nothing was replaced";
 
   async function withTwoNodes(): Promise<Shop> {
     const site = await deployed();
@@ -147,7 +148,7 @@ it("a set is incomplete if a node finds in the repository that its volume's part
 describe("a backup whose upload from one node has failed", () => {
   function expectIncomplete(site: Shop, backup: string): void {
     expect(site.sets().backups.map(({ missing }) => missing)).toEqual([[], ["logs.a1.spool"]]);
-    expect(refusal(site, "RestoreApplication", "shop", { backup })).toBe(`conflict: backup ${backup} lacks logs.a1.spool`);
+    expect(refusal(site, "RestoreApplication", "shop", { backup })).toBe(`conflict: backup ${backup} lacks shop/logs.a1.spool`);
   }
 
   it("is neither listed nor restored as whole", async () => {

@@ -160,7 +160,7 @@ describe("a restore to a time", () => {
   it("replays the database, leaves a volume without a later backup alone, and can be undone twice", async () => {
     const shop = await DatabaseShop.open();
     const at = await shop.mark();
-    expect(formatReplayPlan(shop.plan(at) as ReplayPlan, [])).toContain(`${uploads} keeps its present data`);
+    expect(formatReplayPlan(shop.plan(at) as ReplayPlan, [])).toContain("shop/uploads keeps its present data");
     expect(await shop.restore({ at })).toEqual({ [data]: expect.objectContaining({ replay: { kind: "time", at } }) });
     for (const _round of [1, 2]) {
       await shop.finishBackups();
@@ -223,7 +223,14 @@ describe("a restore to a time", () => {
       { from: first, until: last + 400 },
       { from: next - 400, until: next },
     ]);
-    expect(shop.plan(inGap)).toEqual({ kind: "gap", at: inGap, volume: data, before: last, after: next });
+    expect(shop.plan(inGap)).toEqual({
+      kind: "gap",
+      at: inGap,
+      volume: data,
+      fullName: "shop/db.0.data",
+      before: last,
+      after: next,
+    });
     expect(explainGap(shop.plan(first - 1) as GapPlan)).toMatch(/does not reach back to .*; the nearest second that/);
     expect(refusal(shop, "RestoreApplication", "shop", { at: inGap })).toContain("has a gap at");
     expect(refusal(shop, "RestoreApplication", "shop", { at: shop.now + 3_600_000 })).toContain("is in the future");

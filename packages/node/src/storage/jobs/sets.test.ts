@@ -65,7 +65,7 @@ describe("the backup of an application", () => {
     const demand = { name: "db", workload: "db", spec: site.world.get(workloads, "db")!.row.spec, needs: [] };
     const warnings = () => [showCatalog(site.world, "db.0.data").problems, estimateFit(site.world, [demand], {}).warnings];
     await report(site, await ask(site, { kind: "backup" }), { outcome: { backup, busyFile: { path: "rows", bytes: 2 ** 33 } } });
-    const warning = [expect.stringMatching(/^rows \(8 GiB\) in db.0.data keeps changing, .* move the volume/)];
+    const warning = [expect.stringMatching(/^rows \(8 GiB\) in shop\/db.0.data keeps changing, .* move the volume/)];
     expect(warnings()).toEqual([warning, warning]);
     await site.reportAll(site.open("verify"), { outcome: {} });
     await report(site, await ask(site, { kind: "backup" }), { outcome: { backup } });
@@ -81,7 +81,7 @@ describe("the backup of an application", () => {
     await site.reportAll(site.open("backup"), { outcome: { fault: "a disk is full" } });
     const { id, missing } = site.sets().backups[0]!;
     expect(missing).toEqual(["db.1.wal"]);
-    expect(site.refusal({ type: "RestoreApplication", id: "shop", backup: id })).toContain("lacks db.1.wal");
+    expect(site.refusal({ type: "RestoreApplication", id: "shop", backup: id })).toContain("lacks shop/db.1.wal");
     expect(site.sets("web").backups).toMatchObject([{ id, missing: [] }]);
   });
 
@@ -183,7 +183,7 @@ describe("the restore of an application", () => {
     await report(site, last!.id, { outcome: { fault: "an I/O error" } });
     await site.pass(30_000);
     expect([site.running(), site.why("web")?.join()]).toEqual(["", expect.stringContaining("aether app backup list shop")]);
-    expect(site.refusal({ type: "RestoreApplication", id: "shop", service: "web", backup })).toContain("also had db.");
+    expect(site.refusal({ type: "RestoreApplication", id: "shop", service: "web", backup })).toContain("also had shop/db.");
 
     if (way === "accepted") await site.order("AcceptPartialRestore", "shop");
     else await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
@@ -244,7 +244,7 @@ describe("the restore of an application", () => {
     expect(hint()).toMatch(/^first: aether app stop shop\/db, and aether app scale shop\/db --instances 2; /);
     await site.order("ScaleService", "db", { total: 2, cause: "a test" });
     await site.pass(5_000);
-    expect(hint()).toMatch(/^first: aether volume remove db\.2\./);
+    expect(hint()).toMatch(/^first: aether volume remove shop\/db\.2\./);
     for (const volume of ["db.2.data", "db.2.wal"]) await site.order("DeleteVolume", volume);
     expect(hint()).toBe("accepted");
   });
