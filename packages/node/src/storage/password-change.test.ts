@@ -158,7 +158,7 @@ describe("a new password", () => {
       shop.refusal({ type: "SetSecret", id: path, sealed: seal(key, path, Buffer.from(value)), ...more });
     expect(set("postgres")).toBe("accepted");
     expect(set("second")).toContain("is the password of");
-    expect(JSON.stringify(shop.offer(path, "second"))).toContain("aether database password db -");
+    expect(JSON.stringify(shop.offer(path, "second"))).toContain("aether database password shop/db -");
     expect(shop.read(path)).toBe("postgres");
     expect(set("second", { force: true })).toBe("accepted");
     expect(shop.read(path)).toBe("second");
@@ -177,7 +177,7 @@ describe("a new password", () => {
       const secrets = [{ path: "shop/DB_PASS", sealed: seal(key, "shop/DB_PASS", Buffer.from("second")) }];
       return JSON.stringify(shop.try(...commitCommand(shop.world, "a password", {}, { secrets })));
     };
-    expect(await commit("POSTGRES_PASSWORD")).toContain("aether database password db -");
+    expect(await commit("POSTGRES_PASSWORD")).toContain("aether database password shop/db -");
     expect(await commit("PGPASSWORD")).not.toContain("database password");
   });
 

@@ -1,7 +1,7 @@
 /** Asks the cluster what names stand for. The rules are in core/src/workloads/names/resolve.ts. */
 import { namesPerRequestMax, type NameKind, type NameMatch } from "@aether/core/internal/workloads/names/words";
 import { clientOf, type Api } from "../context/api.ts";
-import { orNull } from "../placement/read.ts";
+import { Failure } from "../terminal/failure.ts";
 
 export interface LookupOptions {
   readonly stale?: boolean;
@@ -28,6 +28,8 @@ export async function lookUpNames(
 
 /** The names of things of which an answer has only the ids. A cluster that does not answer leaves the ids, because a message must not fail. */
 export async function lookUpFullNames(api: Api, kind: NameKind, ids: readonly string[]): Promise<(id: string) => string> {
-  const matches = await orNull(lookUpNames(api, kind, ids, { stale: true, timeoutMs: 1_000 }));
+  const matches = await lookUpNames(api, kind, ids, { stale: true, timeoutMs: 1_000 }).catch((error: unknown) => {
+    if (!(error instanceof Failure)) throw error;
+  });
   return (id) => matches?.get(id)?.find((match) => match.id === id)?.fullName ?? id;
 }

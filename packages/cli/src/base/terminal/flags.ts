@@ -1,5 +1,5 @@
 /** Flags, arguments and formats that commands of several groups share. */
-import type { Flag } from "./command.ts";
+import type { Argument, Flag } from "./command.ts";
 
 export const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 export const texts = (name: string, placeholder: string, about: string): Flag => ({

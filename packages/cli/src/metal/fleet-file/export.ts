@@ -4,7 +4,7 @@ import { configurationInForce } from "@aether/core/internal/cluster/cluster/conf
 import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
 import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withConnection, connect } from "../../base/context/connection.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 

@@ -1,16 +1,7 @@
 /** `aether machine …` and `aether fleet enrollment …`, as data. */
 import { phases } from "@aether/core/internal/metal/machine/transitions";
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import {
-  allOutputs,
-  confirmVolume,
-  detach,
-  nodeArgument,
-  reason,
-  tableAndJson,
-  timeout,
-  yes,
-} from "../../base/terminal/flags.ts";
+import { allOutputs, confirmVolume, detach, nodeArgument, reason, tableAndJson, timeout } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 export const machineGroups: readonly Group[] = [

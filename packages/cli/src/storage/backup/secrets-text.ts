@@ -9,7 +9,7 @@ export async function formatRestoredSecrets(api: Api, outcomes: readonly Outcome
   const nameOf = await lookUpFullNames(
     api,
     "volume",
-    all.flatMap(({ volume }) => volume ?? []),
+    all.flatMap((secret) => (secret.state === "waiting" ? secret.volume : [])),
   );
   const restored = all.filter(({ state }) => state === "restored");
   const lastOfEach = new Map([...all, ...restored].map((secret) => [secret.path, secret]));
@@ -31,8 +31,8 @@ function formatSecret(secret: SecretOutcome, nameOf: (volume: string) => string)
     );
   if (secret.state === "waiting")
     return (
-      `warning: the restored data has another value of the secret ${path}, which stays because ${nameOf(secret.volume ?? "")} holds it too; ` +
-      `restore that volume from the same source: aether volume restore ${nameOf(secret.volume ?? "")}\n`
+      `warning: the restored data has another value of the secret ${path}, which stays because ${nameOf(secret.volume)} holds it too; ` +
+      `restore that volume from the same source: aether volume restore ${nameOf(secret.volume)}\n`
     );
   return `warning: the restored data came without its value of the secret ${path}; if that value was another: aether secret set ${path} -\n`;
 }

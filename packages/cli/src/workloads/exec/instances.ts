@@ -81,7 +81,7 @@ export async function findRunningIn(
   return { context: connection.context, instance: findRunningInstance(workload, given, shell), stale: api.isStale() };
 }
 
-export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
+export type Copied = Pick<InstanceShown, "workload" | "name" | "fullName" | "node" | "placement"> & { readonly atRest?: true };
 
 /** Finds the instance for `aether workload cp`: one that runs, or else a stopped one whose volumes are accessed on their node (`atRest`). */
 export async function findCopied(

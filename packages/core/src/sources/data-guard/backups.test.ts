@@ -148,7 +148,10 @@ describe("shorter retention needs consent", () => {
     bench.must(SetGitSource.of("fleet", { spec: plainSpec }));
     bench.must(...commitCommand(bench.world, "Keep less", databaseWith("")));
     expect(bench.policy().keep.daily).toBe(30);
-    expect(sourceIn(bench.world).row.blocked?.gate).toMatchObject({ reasons: [losesBackups.message], volumes: ["db.0.data"] });
+    expect(sourceIn(bench.world).row.blocked?.gate).toMatchObject({
+      reasons: [expect.stringContaining("volume db.0.data loses backups sooner")],
+      volumes: ["db.0.data"],
+    });
   });
 
   it("in the cluster file, for each volume that inherits the rule", () => {

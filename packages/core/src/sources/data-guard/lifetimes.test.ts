@@ -148,7 +148,7 @@ describe("a lifetime", () => {
     expect(bench.refusal(shopText(), forThreeHours)).toContain("only a preview's first deployment can give one");
     for (const { id } of ownServices(bench)) bench.must(RemoveService.of(id, {}));
     bench.settle();
-    expect(bench.refusal(shopText(), forThreeHours)).toContain("volume shop-pr-12-db.0.data is kept from an earlier shop-pr-12");
+    expect(bench.refusal(shopText(), forThreeHours)).toContain("volume shop-pr-12/db.0.data is kept from an earlier shop-pr-12");
   });
 
   it("is not for a preview that takes production's volume", () => {

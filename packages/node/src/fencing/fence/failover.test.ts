@@ -95,7 +95,7 @@ describe("a lost node", () => {
   it("has the last writes at stake until a person deletes them, also if the file drops the setting", async () => {
     const servers = await Servers.running();
     const listStakes = () => formatStakes(findStakesOfDisk(servers.world, "a1"));
-    const lastWrites = [`the last writes to volume ${id} before its failover are deleted; only a1 has them`];
+    const lastWrites = [`the last writes to volume shop/${id} before its failover are deleted; only a1 has them`];
     await servers.lose();
     await servers.reportVolume("a2", { unpacked: true });
     await servers.deploy(database);
@@ -201,9 +201,9 @@ describe("the volumes of a group", () => {
     expect([nodesOf(servers), servers.promotions.length]).toEqual([["a1", "a1"], 2]);
     expect(servers.why("worker")?.join()).toContain("there is no room");
     expect(servers.finding(volumeWaits)).toMatchObject({
-      summary: "volume db.0.data cannot fail over from a1 to a2: there is no room",
+      summary: "volume shop/db.0.data cannot fail over from a1 to a2: there is no room",
       next: { when: expect.stringContaining("start a1 again") },
-      alternatives: [{ command: "aether volume promote db.0.data" }],
+      alternatives: [{ command: "aether volume promote shop/db.0.data" }],
     });
     await servers.contact("a1", "reachable");
     await servers.pass(5_000);
@@ -225,7 +225,7 @@ describe("the volumes of a group", () => {
     await servers.contact("a1", "reachable");
     await servers.reportVolume("a1", { leftovers: [`/volumes/${other}@aside-20270101T000000.000Z`] }, other);
     expect(servers.finding(volumeWaits)).toMatchObject({
-      next: { command: `aether volume restore ${other} --aside a1/20270101T000000.000Z` },
+      next: { command: `aether volume restore shop/${other} --aside a1/20270101T000000.000Z` },
     });
     expect(servers.finding(failedOver, other)).toBeNull();
   });
@@ -248,7 +248,9 @@ it("without failover, an alert names why the copies of a replica fail", async ()
   expect(servers.finding(replicaFailing)).toBeNull();
   servers.copy = () => Promise.reject(new Error("it has too many files"));
   await servers.pass(20_000);
-  expect(servers.finding(replicaFailing)).toMatchObject({ summary: "volume db.0.data is not copied: it has too many files" });
+  expect(servers.finding(replicaFailing)).toMatchObject({
+    summary: "volume shop/db.0.data is not copied: it has too many files",
+  });
 });
 
 it("an alert names a forgotten lock", async () => {

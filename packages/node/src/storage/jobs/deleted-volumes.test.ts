@@ -98,7 +98,7 @@ describe("the recovery of a new volume with a deleted one's name", () => {
     expect(recoverySource(await deployAgain())).toEqual({
       kind: "none",
       why: expect.stringContaining("deleted"),
-      command: `aether volume restore shop/${id} --backup ${made.backup.id}`,
+      command: `aether volume restore blog/${id} --backup ${made.backup.id}`,
     });
   });
 

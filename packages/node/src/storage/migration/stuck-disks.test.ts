@@ -162,7 +162,7 @@ it("a blueprint that adds a standby to a database on a cloud disk is told what t
   await c.deploy(blueprint);
   await c.work();
   expect(c.try(c.command(`${blueprint}failover = "5m"\n`))).toMatchObject({
-    rejection: { hint: expect.stringContaining("aether volume migrate db.0.data --driver folder") },
+    rejection: { hint: expect.stringContaining("aether volume migrate shop/db.0.data --driver folder") },
   });
 });
 

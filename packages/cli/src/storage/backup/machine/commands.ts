@@ -1,7 +1,7 @@
 /** The backups, snapshots and clones of a virtual machine, as data. */
 import type { CommandSpec } from "../../../base/terminal/command.ts";
-import { allOutputs, file, tableAndJson, text, yes } from "../../../base/terminal/flags.ts";
-import { backupFlag, defineBackupCommands, following, recursive, snapshotArgument } from "../command-table.ts";
+import { allOutputs, file, tableAndJson, text } from "../../../base/terminal/flags.ts";
+import { backupFlag, defineBackupCommands, following, recursive } from "../command-table.ts";
 
 const machine = { name: "workload", about: "its name, or an instance such as web.1", completion: "workload" } as const;
 
