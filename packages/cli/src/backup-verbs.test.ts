@@ -33,6 +33,7 @@ class Member {
   sets: readonly object[] = [set];
   timePlan: object | undefined;
   keptOfWal = kept;
+  backupLabel: object = {};
   deadNode: string | undefined;
   lastBody: object = {};
   /** After a request, the instance is not ready for so many reads. */
@@ -85,7 +86,7 @@ class Member {
     if (path.startsWith("/v1/vm-backups/")) return { disks: disks.map((volume) => ({ volume })) };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
-    const backups = [{ id: "b359aec7", at: 1, consistency: "frozen" }];
+    const backups = [{ id: "b359aec7", at: 1, consistency: "frozen", ...this.backupLabel }];
     const undo = { id: name.slice(-8), at: 1, task: { kind: "rollback", name } };
     return { repository: "/backups", restorePlan, backups, problems: [], snapshots: [{ name, at: 1, keptUntil: 2 }], undo };
   }
@@ -259,6 +260,28 @@ describe("the restore of an application", () => {
 
   it("cannot be undone before there was one", async () => {
     await expect(restoreApplication(new Member().open("app restore shop --undo"))).rejects.toThrow("no restore to undo");
+  });
+});
+
+describe("a volume's part of an application's backup", () => {
+  function withPart(): Member {
+    const member = new Member();
+    member.backupLabel = { set: { id: set.id } };
+    return member;
+  }
+
+  it("is listed under that backup's id", async () => {
+    const member = withPart();
+    await bind(volumeKind, "listBackups")(member.open("volume backup list db.0.data"));
+    expect(member.printed).toContain(set.id);
+    expect(member.printed).not.toContain("b359aec7");
+  });
+
+  it.each([set.id, "b359aec7"])("is restored by the id %s", async (id) => {
+    const member = withPart();
+    await restoreVolume(member.open(`volume restore db.0.data --backup ${id} --yes`));
+    expect(member.lastBody).toMatchObject({ task: { kind: "restore", backup: "b359aec7" } });
+    expect(member.printed).toContain(`is restored from backup ${set.id}`);
   });
 });
 

@@ -46,7 +46,7 @@ it("a deployed application answers, and a renamed volume does not lose its data"
   writeFileSync(blueprint, readFileSync(blueprint, "utf8").replace('name = "data"', 'name = "orders"'));
   const refused = await operator.run("deploy", blueprint);
   expectExit(refused, exit.rejected);
-  expect(refused.stdout + refused.stderr).toContain("volume shop/db.0.data is left unused, with its data");
+  expect(refused.stdout + refused.stderr).toContain("volume hello/db.0.data is left unused, with its data");
   expect(await readRows()).toBe("an order\n");
 });
 

@@ -36,7 +36,11 @@ export const run: Run = async (call, shell) => {
     if (!isServed) await changes.begin(service, once({ body }));
     const change = isServed ? earlier : await awaitEnd(api, service, withinMs);
     if (change.fault !== null)
-      throw new Failure(exit.failed, `the password is not changed: ${printable(change.fault)}`, `see: aether logs ${nameFor(call, service)}`);
+      throw new Failure(
+        exit.failed,
+        `the password is not changed: ${printable(change.fault)}`,
+        `see: aether logs ${nameFor(call, service)}`,
+      );
     printResult(call, shell, { service, ...change }, describe(change).join("\n"));
     await awaitEnding("the password is changed");
     return exit.done;

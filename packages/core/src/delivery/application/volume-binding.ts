@@ -199,7 +199,7 @@ function scatteredDataRefusal(world: World, { name, entry, users }: Declaration,
   if (first === undefined || stray === undefined) return null;
   return reject(
     "conflict",
-    `the users of ${name} run on one node, but ${first.id} is on ${first.row.node}, and ${nameOfVolume(world, stray.id)} on ${stray.row.node}`,
+    `the users of ${name} run on one node, but ${nameOfVolume(world, first.id)} is on ${first.row.node}, and ${nameOfVolume(world, stray.id)} on ${stray.row.node}`,
     `first: aether volume migrate ${nameOfVolume(world, stray.id)} --to ${first.row.node}`,
   );
 }

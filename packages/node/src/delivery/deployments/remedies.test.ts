@@ -43,7 +43,7 @@ it("a renamed service is told how to get its route, and that works", async () =>
   const site = await servingSite();
   const renamed = serviceText(1).replace('"web"', '"front"');
   expect(site.try(site.command(renamed))).toMatchObject({
-    rejection: { hint: expect.stringMatching(/rename.*app remove web/) },
+    rejection: { hint: expect.stringMatching(/rename.*app remove shop\/web/) },
   });
   await site.deploy(renamed.replace(/routes = .*/, 'ports = [{ name = "http" }]'));
   await site.order("RemoveService", "web");

@@ -225,7 +225,7 @@ describe("the volumes of a group", () => {
     await servers.contact("a1", "reachable");
     await servers.reportVolume("a1", { leftovers: [`/volumes/${other}@aside-20270101T000000.000Z`] }, other);
     expect(servers.finding(volumeWaits)).toMatchObject({
-      next: { command: `aether volume restore shop/${other} --aside a1/20270101T000000.000Z` },
+      next: { command: "aether volume restore shop/uploads --aside a1/20270101T000000.000Z" },
     });
     expect(servers.finding(failedOver, other)).toBeNull();
   });

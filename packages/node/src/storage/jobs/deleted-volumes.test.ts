@@ -69,7 +69,7 @@ describe("the recovery of a new volume with a deleted one's name", () => {
 
   function recoverySource({ world }: Site) {
     const survivors = { ...showCatalog(world, id), answeringNodes: [], hasReadyPeers: false };
-    return planRecovery({ id, replication: null }, survivors).source;
+    return planRecovery({ id, fullName: `blog/${id}`, replication: null }, survivors).source;
   }
 
   /** A new cluster gets the volume's row from the backup, and its node lists the repository. */
@@ -95,10 +95,12 @@ describe("the recovery of a new volume with a deleted one's name", () => {
   });
 
   it("does not bring the deleted data back", async () => {
-    expect(recoverySource(await deployAgain())).toEqual({
+    const site = await deployAgain();
+    const [backup] = catalogOf(site.world, id).backups;
+    expect(recoverySource(site)).toEqual({
       kind: "none",
       why: expect.stringContaining("deleted"),
-      command: `aether volume restore blog/${id} --backup ${made.backup.id}`,
+      command: `aether volume restore blog/${id} --backup ${backup?.set?.id}`,
     });
   });
 
