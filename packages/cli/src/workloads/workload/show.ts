@@ -148,7 +148,9 @@ function render(workload: Measured, shell: Shell, wide: boolean): string {
     ...[...instances, ...earlier.slice(0, earlierShown)].flatMap((one) =>
       one.powerCuts === undefined ? [] : `${powerCutText(one.name, printable(one.powerCuts.why))}\n`,
     ),
-    ...volumes.flatMap(({ id, fault }) => (fault === undefined ? [] : `volume ${id}: ${printable(fault)}\n`)),
+    ...volumes.flatMap(({ id, fullName = id, fault }) =>
+      fault === undefined ? [] : `volume ${fullName}: ${printable(fault)}\n`,
+    ),
     unenforced.length === 0 ? "" : `limits that a node reserves but cannot enforce: ${unenforced.join(", ")}\n`,
   ];
   const table = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string =>

@@ -9,7 +9,6 @@
 import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
 import { isUntried } from "../../delivery/application/hold.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import { services } from "../../delivery/application/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { deployments, isSuspended, isWithheld, type DeploymentRow } from "../../delivery/deployment/state.ts";
