@@ -62,7 +62,7 @@ describe("entrances", () => {
     await aether(`cluster bootstrap --config ${operator.file}`);
     await aether("cluster scale --agents 2");
     expect(await aether("ingress route list")).toContain("aether ingress open NODE");
-    await aether("ingress open a1");
+    await aether("ingress open a1 --proxy builtin");
     await aether(`ingress open a2 --proxy ${installed}`);
     entrances = (await operator.json<{ entrances: EntranceShown[] }>("ingress", "open", "--all")).entrances;
     expect(entrances).toMatchObject([

@@ -12,5 +12,7 @@ export function proxyOf(
   { settings, keptProxy }: Pick<EntranceRow, "settings" | "keptProxy">,
 ): EntranceSettings["proxy"] {
   if (settings.proxy !== "auto" || !supports(world, "fixedProxies")) return settings.proxy;
-  return keptProxy ?? (theCluster(world)?.row.provider === "local" ? "builtin" : "haproxy");
+  // Only HAProxy speaks the PROXY protocol, so that setting asks for it.
+  const isBuiltin = theCluster(world)?.row.provider === "local" && settings.proxyProtocol !== true;
+  return keptProxy ?? (isBuiltin ? "builtin" : "haproxy");
 }

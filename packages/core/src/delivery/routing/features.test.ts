@@ -111,7 +111,7 @@ describe("what an entrance cannot do is refused by name", () => {
     expect(open("new", { ...trusting, proxy: "builtin" })).toMatch(
       /^conflict: the built-in proxy cannot serve the PROXY protocol/,
     );
-    expect(open("new", { ...trusting, proxy: "haproxy" })).toBe("done");
+    expect(open("new", trusting)).toBe("done");
   });
 });
 
