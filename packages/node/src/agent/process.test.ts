@@ -37,6 +37,10 @@ async function statusWhileOpening(things: View["things"]) {
   return askAgent(folder.path, { t: "status" });
 }
 
+it("an agent that is still opening its work shows the duty of its stored view", async () => {
+  expect(await statusWhileOpening({ "agent/n1": { duty: "draining" } })).toMatchObject({ duty: "draining", epoch: null });
+});
+
 it.each([
   [{ lasting: true }, "open"],
   [{ lasting: true, virtual: { address: "192.0.2.1" } }, "failed"],

@@ -220,8 +220,8 @@ it("killed and cut off, it starts on its stored view and without a lease", async
   await h.kill(h.node("n1"), "SIGKILL");
   expect(await agent("status", exit.notReady)).toContain("stopped");
   expect(await agent("join --timeout 100ms", exit.notReady)).toContain("keeps trying");
-  // While an agent takes over its work, it answers but names no duty.
-  await until(first, { duty: "decommissioned" });
+  // While an agent takes over its work, it answers but names no epoch.
+  await until(first, { epoch: expect.objectContaining({ index: expect.any(Number) }) });
   expect(await agentHost.json("agent", "status")).toMatchObject({ state: "disconnected", duty: "decommissioned", lease: false });
 });
 
