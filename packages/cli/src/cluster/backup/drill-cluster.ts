@@ -180,7 +180,10 @@ export class DrillCluster {
     report("fetching the backup from the cluster");
     await prefetchCommit(connection.api, source.cluster, this.waitMs);
     await copyRepository(connection.api, copyTo);
-    return openPlace({ repository: copyTo, commit: source.cluster }, { access: { credentials: null }, copyTo, inform: report });
+    return openPlace(
+      { repository: copyTo, commit: source.cluster },
+      { access: { credentials: null }, copyTo, inform: () => undefined },
+    );
   }
 
   /** The commit that the throw-away cluster makes of what it has. */

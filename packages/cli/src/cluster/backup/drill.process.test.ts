@@ -35,6 +35,8 @@ describe("a drill", () => {
         }
       })
       .filter((text) => text.includes(join(operator.folder, "aether-drill-")));
+  const awaitMember = () =>
+    expect.poll(() => processes().some((text) => text.includes("aetherd")), { timeout: 120_000, interval: 50 }).toBe(true);
   const drill = (...words: readonly string[]) => operator.begin(["backup", "drill", ...words], inScratch);
   const recorded = async () => (await operator.json<BackupsAnswer>("backup", "list")).drill;
   afterEach(() => {
@@ -86,14 +88,14 @@ describe("a drill", () => {
 
   it("that is interrupted leaves neither process nor folder", async () => {
     const interrupted = drill();
-    await interrupted.sees("[ 9/14]");
+    await awaitMember();
     interrupted.process.kill("SIGINT");
     expectExit(await interrupted.ended, exit.interrupted);
   });
 
   it("that was killed is cleared away by the next one", async () => {
     const killed = drill();
-    await killed.sees("[10/14]");
+    await awaitMember();
     killed.process.kill("SIGKILL");
     await killed.ended;
     expect(scratch()).toHaveLength(1);
