@@ -78,7 +78,8 @@ function portLines({ type, template: { ports } }: WorkloadSpec): readonly string
 }
 
 function accessText({ host, private: isPrivate }: Template["ports"][number]): string {
-  return isPrivate === true ? "only inside the cluster" : `at ${host === undefined ? "a free port" : `port ${host}`} of its node`;
+  if (isPrivate === true) return "only inside the cluster";
+  return host === undefined ? "at a free port of its node" : `published at port ${host} of its node`;
 }
 
 function checkText({ type, command = [], port, path, headers = {}, intervalMs, timeoutMs, graceMs, failures }: Check): string {
