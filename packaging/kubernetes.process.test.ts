@@ -22,7 +22,7 @@ describe.skipIf(!existsSync(programs.helm))("a release's files for Kubernetes", 
     return objectsIn(execFileSync(programs.helm, [...words, `--set=operator.clusterApi=${isProvider}`], options));
   };
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "aether-system" } };
-  const stale = "render packages/kubernetes/manifests again: docs/internals/kubernetes/operator.md";
+  const stale = "render packages/kubernetes/manifests again: docs/internals/kubernetes.md";
   beforeAll(() => writeKubernetesFiles(resolve(import.meta.dirname, ".."), "0.7.1", out));
   afterAll(() => rmSync(out, { recursive: true }));
 

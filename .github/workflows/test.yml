@@ -1,4 +1,4 @@
-# actionlint accepts this workflow, but it has not run yet. See docs/internals/testing.md#ci.
+# actionlint accepts this workflow, but it has not run yet. See docs/internals/testing.md.
 name: Test
 
 on:

@@ -1,4 +1,4 @@
-/** `npm run check`: the checks of `npm test`, for what is near a change. See docs/internals/testing.md#after-a-change. */
+/** `npm run check`: the checks of `npm test`, for what is near a change. See docs/internals/testing.md. */
 import { execFileSync } from "node:child_process";
 import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";

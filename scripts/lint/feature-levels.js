@@ -1,4 +1,4 @@
-/** Code asks for a feature by its name (docs/internals/cluster/features.md). This rule refuses the other ways to ask. */
+/** Code asks for a feature by its name (docs/internals/cluster.md). This rule refuses the other ways to ask. */
 
 const advice = "ask for a feature of core/src/kernel/feature-table.ts by its name";
 const comparisons = new Set(["<", "<=", ">", ">=", "===", "!=="]);

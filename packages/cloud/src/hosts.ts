@@ -1,4 +1,4 @@
-/** The provider of machines that exist already. An instance is an installation of Aether on one of them; docs/internals/cluster/hosts.md. */
+/** The provider of machines that exist already. An instance is an installation of Aether on one of them; docs/internals/cluster.md. */
 import { toMillis } from "effect/Duration";
 import { awaitInstance } from "./contract/await-state.ts";
 import { asEffect } from "./contract/failure.ts";

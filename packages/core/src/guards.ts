@@ -1,4 +1,4 @@
-/** What every command passes after its own rule, in this order. The first refusal is the answer (docs/internals/guards.md). */
+/** What every command passes after its own rule, in this order. The first refusal is the answer (docs/internals/controllers.md). */
 import { ConfigureCluster, RaiseFeatureLevel } from "./cluster/cluster/commands.ts";
 import { SettleGeneration } from "./cluster/generation/commands.ts";
 import { ApplyRestore } from "./cluster/restoration/commands.ts";

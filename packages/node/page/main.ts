@@ -1,4 +1,4 @@
-/** The dashboard's page (docs/internals/monitoring/dashboard-page.md). */
+/** The dashboard's page (docs/internals/monitoring.md). */
 import { h, render } from "preact";
 import { App } from "./app.tsx";
 import { chooseUtc } from "./data/clock.ts";

@@ -1,4 +1,4 @@
-/** What wakes the real controllers, and what their sweeps count (docs/internals/subscriptions.md). */
+/** What wakes the real controllers, and what their sweeps count (docs/internals/controllers.md). */
 import { generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import { reportedEndpoint } from "@aether/core/internal/delivery/discovery/state";
 import type { Condition } from "@aether/core/internal/kernel/condition";

@@ -1,4 +1,4 @@
-/** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/cluster/hosts.md has their files. */
+/** The POSIX scripts that change a host. Each runs as root and can be repeated. */
 import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { mallocDropIn } from "@aether/core/internal/kernel/malloc-variables";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";

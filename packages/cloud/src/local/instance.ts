@@ -132,7 +132,7 @@ export async function removeInstance(options: InstanceOptions, record: InstanceR
   const inside = relative(options.nodesDir, folder);
   if (inside === "" || inside.startsWith("..") || isAbsolute(inside)) throw new Error(`${folder} is outside ${options.nodesDir}`);
   await options.beforeDelete?.(join(folder, "data"));
-  // A volume that has moved to another node keeps its path here, as a mount of its process (docs/internals/workloads/runtimes.md#stable-paths).
+  // A volume that has moved to another node keeps its path here, as a mount of its process (docs/internals/workloads.md).
   if (isMountPointOfAnyProcess(join(folder, "data", "volumes"))) {
     await removeAllBut(folder, "data");
     await removeAllBut(join(folder, "data"), "volumes");

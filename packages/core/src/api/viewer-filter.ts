@@ -1,4 +1,4 @@
-/** What viewers and audit sinks get of an answer, an event or a row (docs/internals/identity/viewers.md). */
+/** What viewers and audit sinks get of an answer, an event or a row (docs/internals/identity.md). */
 import * as Schema from "effect/Schema";
 import type { ChangedBackupThing } from "../cluster/backup-job/shapes.ts";
 import type { DomainEvent } from "../kernel/event.ts";

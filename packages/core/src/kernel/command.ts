@@ -72,7 +72,7 @@ export interface DecideContext {
   readonly clock?: number;
   /** 32 hex digits drawn for this command; the only source of new ids. */
   readonly bits: string;
-  /** The command is tried on a draft, and its events are written only as part of another command's (docs/internals/guards.md). */
+  /** The command is tried on a draft, and its events are written only as part of another command's (docs/internals/controllers.md). */
   readonly isPlanStep?: true;
   /** Of a plan's step: the size of the events of the steps before it, as JSON. */
   readonly plannedBytes?: number;

@@ -1,4 +1,4 @@
-/** How a noun says what is wrong with its things. Each condition becomes a built-in alert rule (docs/internals/monitoring/alerts.md). */
+/** How a noun says what is wrong with its things. Each condition becomes a built-in alert rule (docs/internals/monitoring.md). */
 import type { ApiAction, Remedy } from "./remedy.ts";
 import type { World } from "./world.ts";
 

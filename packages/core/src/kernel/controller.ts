@@ -1,6 +1,6 @@
 /**
  * A controller: the pure rule by which a noun acts by itself. The leader runs it (docs/internals/controllers.md), and wakes it when
- * something changes that it has read (docs/internals/subscriptions.md).
+ * something changes that it has read (docs/internals/controllers.md).
  */
 import type { Command } from "./command.ts";
 import { byName, type Due, type Table, type World } from "./world.ts";

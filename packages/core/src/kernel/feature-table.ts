@@ -1,5 +1,5 @@
 /**
- * Every feature that a member or agent of the previous release lacks (docs/internals/cluster/features.md). features.ts answers
+ * Every feature that a member or agent of the previous release lacks (docs/internals/cluster.md). features.ts answers
  * questions about them. Agents load this file, so it imports nothing.
  */
 

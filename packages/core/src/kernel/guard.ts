@@ -1,4 +1,4 @@
-/** Runs guards behind rules (docs/internals/guards.md). ../guards.ts has the list. */
+/** Runs guards behind rules (docs/internals/controllers.md). ../guards.ts has the list. */
 import type { Command, CommandType, Decide, DecideContext, Decision, Rejection } from "./command.ts";
 import type { Noun } from "./noun.ts";
 import type { Registry } from "./registry.ts";

@@ -1,5 +1,5 @@
 /**
- * Marks the fields of a Schema that viewers may not read, and finds them in a value (docs/internals/identity/viewers.md).
+ * Marks the fields of a Schema that viewers may not read, and finds them in a value (docs/internals/identity.md).
  * A field of any JSON that has no mark counts as private, because nobody has said what it holds.
  */
 import * as Schema from "effect/Schema";

@@ -1,4 +1,4 @@
-/** A tenant's people and artifacts are named NAME@TENANT, so the tenant goes wherever the name goes (docs/internals/workloads/tenancy.md). */
+/** A tenant's people and artifacts are named NAME@TENANT, so the tenant goes wherever the name goes (docs/internals/workloads.md). */
 
 interface Named {
   readonly name: string;

@@ -1,5 +1,5 @@
 /**
- * The one event that sets the log's time back, and what it does to the rows of all nouns (docs/internals/cluster/time.md). The event carries
+ * The one event that sets the log's time back, and what it does to the rows of all nouns (docs/internals/cluster.md). The event carries
  * its own rules, so a later release can write other rules and still replay this event to the same rows.
  */
 import type { DomainEvent } from "./event.ts";

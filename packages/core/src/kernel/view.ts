@@ -1,4 +1,4 @@
-/** What agents get of a noun, and how they report back. The rules are in docs/internals/cluster/agents.md. */
+/** What agents get of a noun, and how they report back. The rules are in docs/internals/cluster.md. */
 import type { ViewKey } from "./view-key.ts";
 import type { World } from "./world.ts";
 

@@ -1,4 +1,4 @@
-/** The private network: docs/internals/network/README.md. Neither noun is in a backup, since placements are not. */
+/** The private network: docs/internals/network.md. Neither noun is in a backup, since placements are not. */
 import type { Domain } from "../kernel/domain.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { networkAddressRules } from "./address/decide.ts";

@@ -1,5 +1,5 @@
 /**
- * The steps that bring the rows and backups of every release to today's form, oldest first (docs/internals/cluster/upgrades.md). Each writes
+ * The steps that bring the rows and backups of every release to today's form, oldest first (docs/internals/cluster.md). Each writes
  * an old meaning down as an ordinary setting. Add new steps at the end.
  */
 import type { Migration } from "../kernel/migration.ts";

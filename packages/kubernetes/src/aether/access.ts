@@ -1,4 +1,4 @@
-/** The file that `aether operator add` writes (docs/internals/identity/identity.md). */
+/** The file that `aether operator add` writes (docs/internals/identity.md). */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";

@@ -1,4 +1,4 @@
-/** Runs one kind's passes, and writes what they find into the status. See docs/internals/kubernetes/operator.md. */
+/** Runs one kind's passes, and writes what they find into the status. See docs/internals/kubernetes.md. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Aether } from "../aether/client.ts";
 import { isMovedAway } from "../kinds/provider.ts";

@@ -1,4 +1,4 @@
-/** A login at the cluster's OpenID Connect provider: the way there, and the way back (docs/internals/identity/login.md). */
+/** A login at the cluster's OpenID Connect provider: the way there, and the way back (docs/internals/identity.md). */
 import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import { callAny, refusal } from "./api.ts";
 import type { Entrance } from "./session.ts";

@@ -1,4 +1,4 @@
-/** Reads the output of an instance (docs/internals/cluster/streams.md). */
+/** Reads the output of an instance (docs/internals/cluster.md). */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";

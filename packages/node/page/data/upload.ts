@@ -1,4 +1,4 @@
-/** The browser's side of an upload (docs/internals/workloads/artifacts.md). It is loaded with the first file. */
+/** The browser's side of an upload (docs/internals/workloads.md). It is loaded with the first file. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { partBytes, shortDigest, tagOfFile } from "@aether/core/internal/workloads/artifact/names";
 import type { Upload } from "@aether/core/internal/workloads/artifact/routes";

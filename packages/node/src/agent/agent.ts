@@ -1,5 +1,5 @@
 /**
- * An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/cluster/agents.md.
+ * An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/cluster.md.
  * A "boot" is the kernel's boot id. The boot that the agent's row records holds the node's name, and only it gets leases. An agent claims the
  * name by sending its receipts. Two machines that run from copies of one disk take the name from each other, which reveals the copy.
  */

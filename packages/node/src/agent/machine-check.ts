@@ -1,4 +1,4 @@
-/** Tells a reboot from a copy of the disk, by the hardware on which the data folder was first used (docs/internals/fencing/leases.md). */
+/** Tells a reboot from a copy of the disk, by the hardware on which the data folder was first used (docs/internals/fencing.md). */
 import { join } from "node:path";
 import type { MachineIdentity } from "@aether/core/internal/metal/hardware/inventory";
 import { machineFile, type AgentFolder } from "./folder.ts";

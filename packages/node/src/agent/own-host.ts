@@ -1,4 +1,4 @@
-/** The IP address that an agent reports, so that the cluster notices when one passes between hosts (docs/internals/delivery/routing.md). */
+/** The IP address that an agent reports, so that the cluster notices when one passes between hosts (docs/internals/delivery.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { sharedTimer } from "../host/shared-timer.ts";
 

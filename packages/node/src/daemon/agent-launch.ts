@@ -1,4 +1,4 @@
-/** Starts the release that is selected for an agent, and supervises the trial of a new one (docs/internals/cluster/upgrades.md). */
+/** Starts the release that is selected for an agent, and supervises the trial of a new one (docs/internals/cluster.md). */
 import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { awaitEnd, isAlive, signalProcess } from "@aether/system/internal/process-table";

@@ -1,8 +1,6 @@
 /** What AETHER_FAILPOINTS may say, and when what it says strikes. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { failpointPlaces, type Failpoint } from "@aether/core/internal/kernel/failpoint";
+import type { Failpoint } from "@aether/core/internal/kernel/failpoint";
 import { makeFailpoints, readFailpoints, type FailpointPlan } from "./failpoints.ts";
 
 const planOf = (text: string, seed = "7"): FailpointPlan => {
@@ -147,12 +145,5 @@ describe("an armed failpoint", () => {
       { place: "afterFlush", rule: "afterFlush=kill", passage: 1 },
       { place: "afterFlush", rule: "afterFlush=kill", passage: 2 },
     ]);
-  });
-});
-
-describe("docs/internals/testing/failpoints.md", () => {
-  it("names every place with its meaning", () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../docs/internals/testing/failpoints.md"), "utf8");
-    for (const [place, meaning] of Object.entries(failpointPlaces)) expect(page).toContain(`| \`${place}\` | ${meaning} |`);
   });
 });

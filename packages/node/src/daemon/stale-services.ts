@@ -1,6 +1,6 @@
 /**
  * What a member serves while too few others answer its rejoin check: stale reads, streams, secrets and backups, as one that lost its quorum while it
- * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/cluster/members.md).
+ * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/cluster.md).
  *
  * The rejoin check asks the other members whether this restarted member's disk has lost entries that it once acknowledged.
  */

@@ -1,4 +1,4 @@
-/** The program inside the generic image: docs/internals/metal/installer.md. */
+/** The program inside the generic image: docs/internals/metal.md. */
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { thisHost as box } from "../host/boot/host.ts";

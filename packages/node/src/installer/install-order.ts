@@ -1,5 +1,5 @@
 /**
- * Carries out the cluster's order `install`. The sequence of its steps makes a power cut harmless: docs/internals/metal/installer.md. The
+ * Carries out the cluster's order `install`. The sequence of its steps makes a power cut harmless: docs/internals/metal.md. The
  * root disk is the one that gets the system. Its EFI system partition (ESP) also gets a copy of the installer, which takes over after a
  * power cut. `box` is the machine, and `origin` the medium from which this installer was started.
  */

@@ -1,4 +1,4 @@
-/** The image's settings, and the check that this process runs in the image: docs/internals/metal/installer.md. */
+/** The image's settings, and the check that this process runs in the image: docs/internals/metal.md. */
 import { parseToken, type Token } from "@aether/core/internal/cluster/agent-protocol/token";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { parseIp } from "@aether/core/internal/kernel/ip";

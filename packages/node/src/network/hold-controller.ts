@@ -1,5 +1,5 @@
 /**
- * The leader's controller of held addresses (docs/internals/network/README.md#reuse). It adds what no row says: whether a node is silent
+ * The leader's controller of held addresses (docs/internals/network.md). It adds what no row says: whether a node is silent
  * though not lost, and for how long the lost nodes have been back.
  */
 import type { Command } from "@aether/core/internal/kernel/command";

@@ -1,4 +1,4 @@
-/** The leader's controller of git sources: a follower for each (docs/internals/sources/git.md). */
+/** The leader's controller of git sources: a follower for each (docs/internals/sources.md). */
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
 import type { NodeController } from "../cluster/runner/controller.ts";
 import { Follower, type FollowerPorts } from "./follower.ts";

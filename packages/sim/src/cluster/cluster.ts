@@ -308,7 +308,7 @@ export class Cluster {
   }
 
   /**
-   * Whether the rejoin check is guaranteed to detect this older image of a disk (docs/internals/cluster/members.md). It is, if in every
+   * Whether the rejoin check is guaranteed to detect this older image of a disk (docs/internals/cluster.md). It is, if in every
    * membership each set of other voters that suffices for the check includes one whose stored watermark is ahead of the image.
    */
   wouldFindOut({ member, last, term, votesAlone }: Image): boolean {

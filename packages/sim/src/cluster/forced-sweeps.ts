@@ -1,4 +1,4 @@
-/** Checks that the controllers' subscriptions have missed nothing (docs/internals/subscriptions.md). */
+/** Checks that the controllers' subscriptions have missed nothing (docs/internals/controllers.md). */
 import type { Runner } from "@aether/node/internal/cluster/runner/runner";
 import type { EventStore } from "@aether/store/internal/types";
 import { hold } from "../checks/violation.ts";

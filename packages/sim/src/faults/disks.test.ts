@@ -43,7 +43,7 @@ it("a copy of a disk that names other voters is put back, and refused", async ()
   expect({ refused: cluster.counts.refused, violation: cluster.violation }).toEqual({ refused: 1, violation: null });
 });
 
-// The limit is in docs/internals/cluster/members.md. When the product lifts it, this fails, and the simulator can demand more.
+// The limit is in docs/internals/cluster.md. When the product lifts it, this fails, and the simulator can demand more.
 it("a copy from when its member was the only voter is not put back, because it would take part", async () => {
   const { cluster, first, pass } = await grownCluster(1);
   new DiskFaultInjector(cluster).putBack(first);

@@ -1,4 +1,4 @@
-/** A large file at a remote. At a git server, chunk N is a commit without parents under `REF/N` (docs/internals/workloads/artifacts.md). */
+/** A large file at a remote. At a git server, chunk N is a commit without parents under `REF/N` (docs/internals/workloads.md). */
 import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { promisify } from "node:util";

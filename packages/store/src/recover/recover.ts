@@ -1,7 +1,7 @@
 /**
  * A cluster that lost its quorum for good goes on from one member's disk. Works on a copy of that disk, which becomes the disk of the only
  * member of a new cluster: the log keeps every entry that it held, committed or not, and goes on after them. The rules and their
- * reasons: docs/internals/cluster/recovery.md.
+ * reasons: docs/internals/cluster.md.
  */
 import { type Recovering, decideRecover, freshMember } from "@aether/core/internal/cluster/cluster/recover";
 import { isRejection } from "@aether/core/internal/kernel/command";

@@ -1,4 +1,4 @@
-/** An access file: all that a person needs to use a cluster from another computer. See docs/internals/identity/identity.md. */
+/** An access file: all that a person needs to use a cluster from another computer. See docs/internals/identity.md. */
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { open, rm } from "node:fs/promises";
 import { parseAddress } from "@aether/core/internal/kernel/address";

@@ -1,5 +1,5 @@
 /**
- * Turns the names on a command line into ids before the command runs, so that no command has to (docs/internals/delivery/scopes.md).
+ * Turns the names on a command line into ids before the command runs, so that no command has to (docs/internals/delivery.md).
  *
  * | the name matches | the command |
  * |---|---|

@@ -1,4 +1,4 @@
-/** `aether node bootstrap HOST --role ROLE` (docs/internals/bundles/claim.md#pushing-a-role). */
+/** `aether node bootstrap HOST --role ROLE` (docs/internals/bundles.md). */
 import { roleLabel } from "@aether/core/internal/metal/role/names";
 import type { NodeRoleAnswer } from "@aether/core/internal/bundles/node-role/routes";
 import { joinAddressesOf } from "@aether/core/internal/cluster/agent-protocol/join-addresses";

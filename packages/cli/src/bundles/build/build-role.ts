@@ -1,4 +1,4 @@
-/** Makes the archive of one role from its spec (docs/internals/bundles/builder.md). */
+/** Makes the archive of one role from its spec (docs/internals/bundles.md). */
 import { join, parse } from "node:path";
 import type { Component, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";

@@ -1,4 +1,4 @@
-/** Puts a role bundle into the depot: its missing blobs as artifacts, and then its row (docs/internals/bundles/depot.md). */
+/** Puts a role bundle into the depot: its missing blobs as artifacts, and then its row (docs/internals/bundles.md). */
 import { depotLimits } from "@aether/core/internal/bundles/catalogue/names";
 import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import { listBlobs, type BlobRef } from "@aether/core/internal/bundles/format/role-index";

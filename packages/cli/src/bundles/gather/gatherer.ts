@@ -1,4 +1,4 @@
-/** What the builder asks of each kind of component, and what it offers to it (docs/internals/bundles/builder.md). */
+/** What the builder asks of each kind of component, and what it offers to it (docs/internals/bundles.md). */
 import type { BundleFile, Requirements } from "@aether/core/internal/bundles/format/role-index";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import type { Shell } from "../../base/terminal/shell.ts";

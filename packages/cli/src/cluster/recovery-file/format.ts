@@ -1,5 +1,5 @@
 /**
- * The recovery file (docs/internals/cluster/backups.md#the-recovery-file). It holds only what opens the cluster's backups. All else is in
+ * The recovery file (docs/internals/cluster.md). It holds only what opens the cluster's backups. All else is in
  * those backups, so the file does not age with the cluster.
  */
 import { randomBytes, scryptSync } from "node:crypto";

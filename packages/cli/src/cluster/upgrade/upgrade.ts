@@ -11,7 +11,7 @@
  * 6. Wait until a cluster that was below the floor has raised its level, and upgrade the agents.
  * 7. In a cloud, give the identity that Aether has created the permissions of this release.
  *
- * See docs/internals/cluster/upgrades.md.
+ * See docs/internals/cluster.md.
  */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/cluster/upgrade/commands";

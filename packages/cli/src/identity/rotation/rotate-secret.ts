@@ -16,7 +16,7 @@
  *
  * A rotation runs through the phases distributing, reissuing, switching and retiring, and ends as done or aborted. The overlap is the time in
  * which the old and the new CA are both accepted. A pin identifies a secret by its CA, without revealing it.
- * See docs/internals/identity/rotation.md.
+ * See docs/internals/identity.md.
  */
 import { existsSync } from "node:fs";
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";

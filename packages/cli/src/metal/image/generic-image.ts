@@ -1,4 +1,4 @@
-/** Writes the generic image, the boot medium with the installer. docs/internals/metal/installer.md says what it must hold. */
+/** Writes the generic image, the boot medium with the installer. */
 import { existsSync, readFileSync } from "node:fs";
 import { chmod, mkdtemp, readFile, rename, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-/** Aether's Debian system, in the form of docs/internals/metal/installer.md. */
+/** Aether's Debian system, in the form of docs/internals/metal.md. */
 import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";

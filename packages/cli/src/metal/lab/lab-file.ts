@@ -1,4 +1,4 @@
-/** A lab's folder, and its machines' identities. docs/internals/metal/lab.md lists the files. */
+/** A lab's folder, and its machines' identities. */
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import type { ProcessId } from "@aether/system/internal/process-table";

@@ -1,4 +1,4 @@
-/** Plants faults on a real cluster, side by side, and asks `aether why` once for each (docs/internals/monitoring/why.md#tests). */
+/** Plants faults on a real cluster, side by side, and asks `aether why` once for each (docs/internals/monitoring.md). */
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import type { Changes } from "@aether/core/internal/monitoring/changes/shapes";

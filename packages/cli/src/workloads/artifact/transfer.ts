@@ -1,4 +1,4 @@
-/** The client's side of an upload (docs/internals/workloads/artifacts.md). */
+/** The client's side of an upload (docs/internals/workloads.md). */
 import type { Copy, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";

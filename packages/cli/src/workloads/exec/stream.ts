@@ -1,4 +1,4 @@
-/** The client's side of a stream to an instance (docs/internals/cluster/streams.md). */
+/** The client's side of a stream to an instance (docs/internals/cluster.md). */
 import type { Readable } from "node:stream";
 import type { StreamRequest } from "@aether/core/internal/workloads/exec/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";

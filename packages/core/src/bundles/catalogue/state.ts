@@ -1,4 +1,4 @@
-/** The depot's catalogue: a row for each role bundle whose index and blobs are artifacts (docs/internals/bundles/depot.md). */
+/** The depot's catalogue: a row for each role bundle whose index and blobs are artifacts (docs/internals/bundles.md). */
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { CatalogueEvent, RoleBundle } from "./events.ts";
 import type { OfferedBundle } from "./names.ts";

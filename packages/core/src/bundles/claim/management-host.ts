@@ -1,4 +1,4 @@
-/** What the launcher leaves on a management host, and the claim finds there (docs/internals/bundles/claim.md). */
+/** What the launcher leaves on a management host, and the claim finds there (docs/internals/bundles.md). */
 import { addressText } from "../../kernel/address.ts";
 
 export const claimPort = 7400;

@@ -1,4 +1,4 @@
-/** A row for each node that has a role (docs/internals/bundles/depot.md). */
+/** A row for each node that has a role (docs/internals/bundles.md). */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { foreignEvent } from "../../kernel/event.ts";

@@ -1,4 +1,4 @@
-/** A row for each host that a member provisions, or has lately (docs/internals/bundles/provisioning.md). */
+/** A row for each host that a member provisions, or has lately (docs/internals/bundles.md). */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { Ending, Phase, ProvisioningEvent, ProvisioningStarted } from "./events.ts";

@@ -1,4 +1,4 @@
-/** An RKE2 cluster as an operator has declared it, and each node's part in one (docs/internals/bundles/rke2.md). */
+/** An RKE2 cluster as an operator has declared it, and each node's part in one (docs/internals/bundles.md). */
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { Rke2ClusterEvent, Rke2Host, Rke2Node, Rke2NodeEvent, Rke2Selection } from "./events.ts";

@@ -1,4 +1,4 @@
-/** A row for each node from whose host a role is to be removed, or was (docs/internals/bundles/depot.md#removal). */
+/** A row for each node from whose host a role is to be removed, or was (docs/internals/bundles.md). */
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";

@@ -1,6 +1,6 @@
 /**
  * A lost node may still route traffic by its old view, to ports and addresses that others have given up. These rules tell when those are
- * safe to reuse (docs/internals/delivery/routing.md, "Held ports").
+ * safe to reuse (docs/internals/delivery.md, "Held ports").
  */
 import type { Horizon } from "../agent-protocol/frames.ts";
 import type { World } from "../../kernel/world.ts";

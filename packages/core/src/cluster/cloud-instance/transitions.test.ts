@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { cloudInstanceEvents } from "./events.ts";
 import { cloudInstanceStates, cloudInstanceTransitions, mayLive, renderCloudInstanceTable, stateAfter } from "./transitions.ts";
 
-const page = join(import.meta.dirname, "../../../../../docs/internals/workloads/instance-states.md");
+const page = join(import.meta.dirname, "../../../../../docs/internals/states/instance-states.md");
 const words = `# The states of a node's machine
 
 Generated from the table in \`packages/core/src/cluster/cloud-instance/transitions.ts\`, the only place where the legal transitions are said. Who may
@@ -39,7 +39,7 @@ describe("the states of a machine", () => {
     }
   });
 
-  it("are listed in docs/internals/workloads/instance-states.md (rewrite it with AETHER_REWRITE=1)", () => {
+  it("are listed in docs/internals/states/instance-states.md (rewrite it with AETHER_REWRITE=1)", () => {
     const text = `${words}${renderCloudInstanceTable()}`;
     if (process.env["AETHER_REWRITE"] === "1") writeFileSync(page, text);
     expect(readFileSync(page, "utf8")).toBe(text);

@@ -1,4 +1,4 @@
-/** What the cluster's `[network]` means for the scheduler and for agents (docs/internals/workloads/private-ports.md). */
+/** What the cluster's `[network]` means for the scheduler and for agents (docs/internals/workloads.md). */
 import { adminSourcesIn, findAdminSourcesObstacle } from "../../config/admin-sources.ts";
 import type { Difference } from "../../config/changes.ts";
 import { logSectionIn } from "../../config/log-settings.ts";

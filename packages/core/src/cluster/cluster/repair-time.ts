@@ -1,4 +1,4 @@
-/** Sets the log's time back to the cluster's clock (docs/internals/cluster/time.md). */
+/** Sets the log's time back to the cluster's clock (docs/internals/cluster.md). */
 import { reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import { spanText } from "../../kernel/text/span-text.ts";

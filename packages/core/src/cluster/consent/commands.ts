@@ -1,6 +1,6 @@
 /**
  * The consent that a command carries when its change puts volumes at stake, and the schema of the list that it answers
- * (docs/internals/storage/data-at-stake.md).
+ * (docs/internals/storage.md).
  */
 import * as Schema from "effect/Schema";
 import { listOf, text } from "../../kernel/fields.ts";

@@ -1,6 +1,6 @@
 /**
  * The budget for disruptions of members: one row, which whatever takes a member down on purpose must hold
- * (docs/internals/maintenance/disruptions.md).
+ * (docs/internals/maintenance.md).
  */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";

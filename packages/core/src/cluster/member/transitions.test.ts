@@ -13,7 +13,7 @@ import {
   renderDutyTable,
 } from "./transitions.ts";
 
-const page = join(import.meta.dirname, "../../../../../docs/internals/cluster/node-duty.md");
+const page = join(import.meta.dirname, "../../../../../docs/internals/states/node-duty.md");
 const words = `# The duty of a node
 
 Generated from the table in \`packages/core/src/cluster/member/transitions.ts\`, the only place where the legal transitions are said. Contact
@@ -52,7 +52,7 @@ describe("the duties of a node", () => {
     }
   });
 
-  it("are drawn in docs/internals/cluster/node-duty.md (rewrite it with AETHER_REWRITE=1)", () => {
+  it("are drawn in docs/internals/states/node-duty.md (rewrite it with AETHER_REWRITE=1)", () => {
     const text = `${words}\`\`\`mermaid\n${renderDutyDiagram()}\`\`\`\n\n${renderDutyTable()}`;
     if (process.env["AETHER_REWRITE"] === "1") writeFileSync(page, text);
     expect(readFileSync(page, "utf8")).toBe(text);

@@ -1,6 +1,6 @@
 /**
  * No rule decides at a feature level below 8. A member applies the log of such a cluster, but as its leader it pauses the cluster: it takes
- * only the commands of an upgrade, and raises the level as soon as every member reads it (docs/internals/cluster/upgrades.md).
+ * only the commands of an upgrade, and raises the level as soon as every member reads it (docs/internals/cluster.md).
  */
 import { RaiseFeatureLevel } from "../cluster/commands.ts";
 import { theCluster } from "../cluster/state.ts";

@@ -1,4 +1,4 @@
-/** A release: one build of aetherd with the Node it runs on. The format is in docs/internals/cluster/upgrades.md. */
+/** A release: one build of aetherd with the Node it runs on. The format is in docs/internals/cluster.md. */
 import * as Schema from "effect/Schema";
 import { MemberId, text } from "../../kernel/fields.ts";
 import { releaseIdPattern } from "./release-id.ts";

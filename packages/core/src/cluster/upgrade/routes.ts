@@ -1,4 +1,4 @@
-/** The routes of upgrades. The order of the steps is in docs/internals/cluster/upgrades.md. */
+/** The routes of upgrades. */
 import * as Schema from "effect/Schema";
 import { between, hex } from "../../kernel/fields.ts";
 import { consistency, RestartAnswer, wholeNumber } from "../../kernel/route-shapes.ts";

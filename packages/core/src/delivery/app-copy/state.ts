@@ -1,4 +1,4 @@
-/** A copy of an application with its data (docs/internals/delivery/scopes.md#copies-with-data). */
+/** A copy of an application with its data (docs/internals/delivery.md). */
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { AppCopyEvent, CopyIntent, Phase } from "./events.ts";

@@ -1,5 +1,5 @@
 /**
- * A service or job that a blueprint only words differently gets no release (docs/internals/workloads/secrets.md#wording). The deployment
+ * A service or job that a blueprint only words differently gets no release (docs/internals/workloads.md). The deployment
  * is decided as if the blueprint had the stored wording, and the events that bring the blueprint's own come last.
  */
 import { supports } from "../../cluster/cluster/state.ts";

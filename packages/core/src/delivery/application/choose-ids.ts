@@ -1,5 +1,5 @@
 /**
- * The ids of a blueprint's services and jobs (docs/internals/delivery/scopes.md#names-and-ids). A name that the application has keeps its
+ * The ids of a blueprint's services and jobs (docs/internals/delivery.md). A name that the application has keeps its
  * id. A new one gets the first of:
  * 1. the id under which the application keeps volumes for that name, so that it finds its data again;
  * 2. the name itself, if that is free;

@@ -1,4 +1,4 @@
-/** An application's jobs while its services are released (docs/internals/delivery/deployments.md#jobs). */
+/** An application's jobs while its services are released (docs/internals/delivery.md). */
 import { deployments, type Deployment } from "../deployment/state.ts";
 import type { State } from "../deployment/transitions.ts";
 import type { DomainEvent } from "../../kernel/event.ts";

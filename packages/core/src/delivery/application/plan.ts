@@ -1,4 +1,4 @@
-/** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/delivery/deployments.md). */
+/** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/delivery.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { deleteExpiredVolumes } from "../copies/expiry.ts";
 import { DeploymentRequested } from "../deployment/events.ts";

@@ -1,6 +1,6 @@
 /**
  * The values of a project's `.env` are secrets, and change as carefully as a setting in a spec does
- * (docs/internals/workloads/secrets.md#values-of-a-project). A changed value gives its services a release and is staged for that, and a
+ * (docs/internals/workloads.md). A changed value gives its services a release and is staged for that, and a
  * rollback stages the value that the earlier release had.
  */
 import { supports } from "../../cluster/cluster/state.ts";

@@ -1,5 +1,5 @@
 /**
- * Seals the values that earlier releases have stored in clear (docs/internals/workloads/secrets.md#values-of-earlier-releases).
+ * Seals the values that earlier releases have stored in clear (docs/internals/workloads.md).
  *
  * One entry takes one wording of one service or job: it sets a new secret, and rewords the places that have this wording. The rows alone
  * say what is left, so a new leader goes on, and what a restore brings is sealed too. The leader's daemon encrypts, since rules have no keys.

@@ -1,6 +1,6 @@
 /**
  * A secret that a commit or a deployment changes together with the releases of all its users belongs to those releases
- * (docs/internals/sources/git.md#secrets-that-belong-to-a-release). The stable releases are not restarted for it, and a rollback takes it back.
+ * (docs/internals/sources.md). The stable releases are not restarted for it, and a rollback takes it back.
  */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";

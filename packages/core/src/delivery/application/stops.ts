@@ -1,5 +1,5 @@
 /**
- * Carries out the stops, starts and restarts of an application's services (docs/internals/delivery/deployments.md#stops).
+ * Carries out the stops, starts and restarts of an application's services (docs/internals/delivery.md).
  *
  * An order is queued, then begun, then ended. A queued stop begins when the service's users have stopped. A queued start or restart begins
  * when the services that it uses have ended theirs. Services that use each other, directly or not, do not wait for each other.

@@ -1,6 +1,6 @@
 /**
  * Gives each of a blueprint's application volumes its id, and refuses mounts that cannot work together
- * (docs/internals/storage/application-volumes.md). The id is the first of these:
+ * (docs/internals/storage.md). The id is the first of these:
  *
  * 1. That of the application's volume of this name, or the one that its services mount already, if the volume does not exist yet.
  * 2. That of a service's own volume of this name, which the application takes over: the one that `from` names, or else the only one among

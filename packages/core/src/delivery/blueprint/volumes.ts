@@ -1,5 +1,5 @@
 /**
- * The `[[volumes]]` at the top of a blueprint, which belong to the application (docs/internals/storage/application-volumes.md).
+ * The `[[volumes]]` at the top of a blueprint, which belong to the application (docs/internals/storage.md).
  *
  * No row holds such a declaration. Before the services and jobs are read, it is copied into each of their entries that mounts it, and its
  * `backup` into the services that write to it. So every rule of a workload's volumes and backups applies to it unchanged.

@@ -1,4 +1,4 @@
-/** What a service's row says about its application as a copy of a blueprint (docs/internals/delivery/scopes.md#copies). */
+/** What a service's row says about its application as a copy of a blueprint (docs/internals/delivery.md). */
 import * as Schema from "effect/Schema";
 import { defineEvent } from "../../kernel/define.ts";
 import { between, listOf, Timestamp } from "../../kernel/fields.ts";

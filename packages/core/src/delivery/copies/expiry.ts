@@ -1,5 +1,5 @@
 /**
- * The end of a preview's lifetime (docs/internals/delivery/scopes.md#lifetimes). It takes two entries: the first orders the removal of the
+ * The end of a preview's lifetime (docs/internals/delivery.md). It takes two entries: the first orders the removal of the
  * services, and removes the secrets. The one that removes the last service deletes the volumes, which nothing writes to by then.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";

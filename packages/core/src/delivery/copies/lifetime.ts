@@ -1,5 +1,5 @@
 /**
- * Gives a preview its lifetime, and renews it (docs/internals/delivery/scopes.md#lifetimes).
+ * Gives a preview its lifetime, and renews it (docs/internals/delivery.md).
  *
  * Invariant: every volume of an application with a lifetime was made under that lifetime. So the consent to delete them was given before
  * they had any data, and no flag can put a lifetime on production.

@@ -1,5 +1,5 @@
 /**
- * What a deployment means for its application as a copy (docs/internals/delivery/scopes.md#copies). The first refusal is the answer:
+ * What a deployment means for its application as a copy (docs/internals/delivery.md). The first refusal is the answer:
  *
  * 1. A preview may not replace an application that is no copy of its blueprint, and nothing is deployed into one that has expired.
  * 2. A route of another copy is refused here, with the hint that fits copies. No consent could share it.

@@ -32,8 +32,8 @@ it("a row takes exactly the transitions of the table", () => {
     }
 });
 
-it("docs/internals/delivery/deployments.md has the table", () => {
-  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/internals/delivery/deployments.md"), "utf8");
+it("docs/internals/delivery.md has the table", () => {
+  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/internals/delivery.md"), "utf8");
   const rows = Object.entries(deploymentTransitions).flatMap(([state, exits]) => {
     const byGoal = Map.groupBy(Object.entries(exits), ([, to]) => to.join(" or "));
     const cells = Array.from(byGoal, ([to, all]) => `${all.map(([trigger]) => `\`${trigger}\``).join(", ")} → ${to}`);

@@ -1,4 +1,4 @@
-/** A service's lasting address: docs/internals/delivery/names.md. Agents load this file, so it imports no Schema. */
+/** A service's lasting address: docs/internals/delivery.md. Agents load this file, so it imports no Schema. */
 import type { Template } from "../../workloads/spec/spec.ts";
 import type { AddressFields } from "./events.ts";
 

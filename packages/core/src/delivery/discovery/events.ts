@@ -20,7 +20,7 @@ export const EndpointFields = Schema.Struct({
   host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
   /** In the order of the template. */
   ports: listOf(Schema.Struct(port), 32),
-  // For the rest, see docs/internals/network/README.md.
+  // For the rest, see docs/internals/network.md.
   /** In the private network. */
   address: Schema.optionalKey(Ipv4),
   /** The nodes that watch one of these have the endpoint in their views. */

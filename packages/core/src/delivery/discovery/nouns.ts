@@ -1,4 +1,4 @@
-/** How services are found: docs/internals/delivery/names.md. */
+/** How services are found: docs/internals/delivery.md. */
 import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import { toWatchers } from "../../network/node/state.ts";

@@ -1,4 +1,4 @@
-/** The question by which the leader learns whether an agent is there, and whom it reaches: docs/internals/delivery/names.md. */
+/** The question by which the leader learns whether an agent is there, and whom it reaches: docs/internals/delivery.md. */
 import type { HostPort } from "../../kernel/address.ts";
 
 export const probeTopic = "probe";

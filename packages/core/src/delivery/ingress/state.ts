@@ -37,7 +37,7 @@ export const entrances: Table<EntranceRow, "port"> = {
 
 /**
  * Whether this node's proxy counts as live, so that routing changes wait for its confirmation. If not, it has ended or serves stale routes
- * (docs/internals/delivery/routing.md).
+ * (docs/internals/delivery.md).
  */
 export function mayServe(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;

@@ -1,4 +1,4 @@
-/** How a release is introduced. A strategy is only a list of steps (docs/internals/delivery/deployments.md). */
+/** How a release is introduced. A strategy is only a list of steps (docs/internals/delivery.md). */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching } from "../../kernel/fields.ts";
 

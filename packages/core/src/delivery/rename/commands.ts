@@ -1,4 +1,4 @@
-/** What can be asked to give an application, a service or a job another name (docs/internals/delivery/scopes.md#renames). */
+/** What can be asked to give an application, a service or a job another name (docs/internals/delivery.md). */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { listOf } from "../../kernel/fields.ts";

@@ -1,5 +1,5 @@
 /**
- * The events of a rename (docs/internals/delivery/scopes.md#renames). Ids stay, so they change only the rows that hold a name: services,
+ * The events of a rename (docs/internals/delivery.md). Ids stay, so they change only the rows that hold a name: services,
  * jobs, and the volumes that are kept for the application. No template changes, so no instance is replaced.
  */
 import * as Schema from "effect/Schema";

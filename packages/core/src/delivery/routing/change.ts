@@ -1,5 +1,5 @@
 /**
- * For the rules of other nouns: the events that change a routing, or the refusal (docs/internals/delivery/routing.md). A routing holds one
+ * For the rules of other nouns: the events that change a routing, or the refusal (docs/internals/delivery.md). A routing holds one
  * service's routes, and the *sides* that they lead to: groups of instances, each with a weight. An *entrance* is a node whose proxy serves them.
  *
  * `setRouting` checks the limit of routings, then the sides, and then the routes, if these have changed. `routesRefusal` checks the routes:

@@ -1,4 +1,4 @@
-/** How the entrances send one service's traffic to its instances. The rules are in docs/internals/delivery/routing.md. */
+/** How the entrances send one service's traffic to its instances. The rules are in docs/internals/delivery.md. */
 import * as Schema from "effect/Schema";
 import { IpAddress, Network, Port } from "../ingress/settings.ts";
 import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";

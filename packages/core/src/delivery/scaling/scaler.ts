@@ -1,5 +1,5 @@
 /**
- * Decides one service's total of instances from its samples (docs/internals/delivery/scaling.md). It knows nothing of the time before its
+ * Decides one service's total of instances from its samples (docs/internals/delivery.md). It knows nothing of the time before its
  * first sample. The load is summarised over two windows: the long `stable` one, and the short `panic` one for a sudden overload.
  * A *target* (CPU, queue, requests) tells how many instances the load needs. A *limit* (latency, errors) tells only that it needs more.
  */

@@ -1,5 +1,5 @@
 /**
- * Decides when work with `failover` may leave a node whose fence has no proof (docs/internals/fencing/failover.md).
+ * Decides when work with `failover` may leave a node whose fence has no proof (docs/internals/fencing.md).
  *
  * Invariant: by then the node's lease is over, and its watchdog has had the time to reset it. That is no proof, because the host may be
  * paused. So the fence goes on, and all other work waits for it.

@@ -1,4 +1,4 @@
-/** The noun `fence`; ids are the names of nodes (docs/internals/fencing/fences.md). */
+/** The noun `fence`; ids are the names of nodes (docs/internals/fencing.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { fenceUnproven } from "./conditions.ts";
 import { fenceRules } from "./decide.ts";

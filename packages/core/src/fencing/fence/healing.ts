@@ -1,4 +1,4 @@
-/** The fence that comes before a lost node's machine is replaced (docs/internals/maintenance/provisioning.md). */
+/** The fence that comes before a lost node's machine is replaced (docs/internals/maintenance.md). */
 import { AgentExpected, AgentLabelled } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { carriesAgent } from "../../cluster/cloud-instance/agent-machine.ts";

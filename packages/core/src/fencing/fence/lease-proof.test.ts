@@ -1,4 +1,4 @@
-/** The inequality of docs/internals/fencing/leases.md, against histories in real time. */
+/** The inequality of docs/internals/fencing.md, against histories in real time. */
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { beatMs, drift, leaseMs, leaseWaitMs, lostMs, stopMs } from "../../cluster/agent-protocol/times.ts";

@@ -1,4 +1,4 @@
-/** Fences as the API shows them (docs/internals/fencing/fence-api.md). */
+/** Fences as the API shows them (docs/internals/fencing.md). */
 import * as Schema from "effect/Schema";
 import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Fencing } from "../levels/events.ts";

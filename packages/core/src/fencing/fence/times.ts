@@ -13,6 +13,6 @@ export const retryMs = (rounds: number): number => backoffMs(5_000, rounds, 300_
 
 /**
  * How long a node must be without a lease to be proven stopped. The deadman feeds the watchdog until its time for stopping singletons ends,
- * so the watchdog's timeout is added (docs/internals/fencing/leases.md).
+ * so the watchdog's timeout is added (docs/internals/fencing.md).
  */
 export const leaseProofMs = (watchdogMs: number): number => leaseWaitMs + Math.ceil((watchdogMs * (1 + drift)) / (1 - drift));

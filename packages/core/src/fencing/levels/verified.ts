@@ -1,4 +1,4 @@
-/** What readers are told of fence devices that may be another host's (docs/internals/fencing/fences.md). */
+/** What readers are told of fence devices that may be another host's (docs/internals/fencing.md). */
 import { agentLifecycle, agents, isObserveOnly } from "../../cluster/agent/state.ts";
 import { effectiveFenceLevels, isVerified } from "../../cluster/fence-levels/effective-levels.ts";
 import type { World } from "../../kernel/world.ts";

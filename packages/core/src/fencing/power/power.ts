@@ -1,4 +1,4 @@
-/** The noun `power`; ids are the names of nodes (docs/internals/fencing/fence-api.md). */
+/** The noun `power`; ids are the names of nodes (docs/internals/fencing.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { powerRules } from "./decide.ts";
 import { powerEvents } from "./events.ts";

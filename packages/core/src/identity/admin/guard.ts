@@ -1,6 +1,6 @@
 /**
  * What only an admin may do once a cluster has signers: all that leads to a member's machine, or to becoming an admin
- * (docs/internals/identity/signing.md). It looks at events and not at commands, so that it also holds for fleet files and restores.
+ * (docs/internals/identity.md). It looks at events and not at commands, so that it also holds for fleet files and restores.
  */
 import { AgentLabelled } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";

@@ -1,4 +1,4 @@
-/** Where browsers reach a member, and how they sign in (docs/internals/monitoring/dashboard.md). The page imports this: it needs no Schema. */
+/** Where browsers reach a member, and how they sign in (docs/internals/monitoring.md). The page imports this: it needs no Schema. */
 import { addressText, isLoopback, parseAddress } from "../../kernel/address.ts";
 
 /** Always below 20000: from there on lie the ports of instances, of local members, and those that the system hands out. */

@@ -1,4 +1,4 @@
-/** What `aether login` and a member say to each other on the port for agents (docs/internals/identity/login.md). No imports at run time. */
+/** What `aether login` and a member say to each other on the port for agents (docs/internals/identity.md). No imports at run time. */
 import type { PersonRole } from "../../kernel/person.ts";
 
 export const loginPath = "/v1/login";

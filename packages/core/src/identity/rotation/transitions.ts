@@ -1,4 +1,4 @@
-/** The phases of a rotation of the cluster secret, and which CA does what in each (docs/internals/identity/rotation.md). */
+/** The phases of a rotation of the cluster secret, and which CA does what in each (docs/internals/identity.md). */
 
 /** In the order in which they can follow each other. */
 export const phases = ["distributing", "reissuing", "switching", "retiring", "done", "aborted"] as const;

@@ -1,4 +1,4 @@
-/** The nouns `signers` and `signature` (docs/internals/identity/signing.md). */
+/** The nouns `signers` and `signature` (docs/internals/identity.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import type { ViewKey } from "../../kernel/view-key.ts";
 import type { NounView } from "../../kernel/view.ts";

@@ -1,4 +1,4 @@
-/** What is signed: a statement of a few lines that names a release or a system by digest (docs/internals/identity/signing.md). */
+/** What is signed: a statement of a few lines that names a release or a system by digest (docs/internals/identity.md). */
 import { hash } from "node:crypto";
 import { isRecord, parseJson } from "../../kernel/json.ts";
 

@@ -1,4 +1,4 @@
-/** A world that reports each read (docs/internals/subscriptions.md). */
+/** A world that reports each read (docs/internals/controllers.md). */
 import type { Table, TableName, World } from "../world.ts";
 
 /** A table as a reader names it. */

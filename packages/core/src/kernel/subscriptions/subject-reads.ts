@@ -1,4 +1,4 @@
-/** Records what each subject of one rule reads, and marks the subjects whose reads a change has outdated (docs/internals/subscriptions.md). */
+/** Records what each subject of one rule reads, and marks the subjects whose reads a change has outdated (docs/internals/controllers.md). */
 import { tableName } from "../world.ts";
 import type { Change, ChangeFeed, TableFeed } from "./change-feed.ts";
 import { KeyReaders, type Marks } from "./key-readers.ts";

@@ -1,4 +1,4 @@
-/** The operation that takes agents to another release. It drains nothing (docs/internals/cluster/upgrades.md). */
+/** The operation that takes agents to another release. It drains nothing (docs/internals/cluster.md). */
 import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
 import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";

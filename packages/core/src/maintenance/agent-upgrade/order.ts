@@ -1,4 +1,4 @@
-/** What an agent is told in an operation of the kind `agent-upgrade` (docs/internals/cluster/upgrades.md). Agents load this: no Schema. */
+/** What an agent is told in an operation of the kind `agent-upgrade` (docs/internals/cluster.md). Agents load this: no Schema. */
 
 export const agentUpgradeKind = "agent-upgrade";
 

@@ -1,5 +1,5 @@
 /**
- * The rule by which a pool's agents follow demand (docs/internals/maintenance/node-scaling.md). For each pool with `max`, in this order:
+ * The rule by which a pool's agents follow demand (docs/internals/maintenance.md). For each pool with `max`, in this order:
  *
  * 1. A drain of the leader's own ends with the agent's removal, or is undone if the agent is needed after all.
  * 2. Machines are ordered for the work that fits none of those that are on their way, and up to `min`.

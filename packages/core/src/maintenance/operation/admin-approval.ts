@@ -1,4 +1,4 @@
-/** With signers, unsigned code runs on members only if an admin has requested or approved the operation (docs/internals/identity/signing.md). */
+/** With signers, unsigned code runs on members only if an admin has requested or approved the operation (docs/internals/identity.md). */
 import { members } from "../../cluster/member/state.ts";
 import { isAdminOnRecord } from "../../identity/admin/openings.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";

@@ -1,5 +1,5 @@
 /**
- * A kind of operation is data: its steps, their way back and its commit point. docs/internals/maintenance/operations.md shows how to add
+ * A kind of operation is data: its steps, their way back and its commit point. docs/internals/maintenance.md shows how to add
  * one. A step may give its node an order, which the node answers with a receipt. An operation's budget is its `maxUnavailable`. The
  * disruption budget is another, of the whole cluster: it lets only one member be down at a time.
  */

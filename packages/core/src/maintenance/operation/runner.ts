@@ -1,5 +1,5 @@
 /**
- * What an open operation does next (docs/internals/maintenance/operations.md). The controller asks whether there is anything, the rule
+ * What an open operation does next (docs/internals/maintenance.md). The controller asks whether there is anything, the rule
  * writes it, and the routes show what it waits for.
  *
  * Invariant: after a failure no further target begins, and an entry that holds a failure holds no order. An operation ends only when no

@@ -1,4 +1,4 @@
-/** An operation, and each target's part in it (docs/internals/maintenance/operations.md). */
+/** An operation, and each target's part in it (docs/internals/maintenance.md). */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Stamp } from "../../kernel/view.ts";

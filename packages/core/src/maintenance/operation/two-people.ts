@@ -1,5 +1,5 @@
 /**
- * Approval by two different people (docs/internals/maintenance/operations.md#two-people). The cluster knows names and not people, so it
+ * Approval by two different people (docs/internals/maintenance.md). The cluster knows names and not people, so it
  * counts as one person all names whose keys one person can hold.
  */
 import { allOperators, operatorOf } from "../../cluster/cluster/access.ts";

@@ -1,4 +1,4 @@
-/** The nouns `reboot` and `node-reboot` (docs/internals/maintenance/reboots.md). */
+/** The nouns `reboot` and `node-reboot` (docs/internals/maintenance.md). */
 import type { Controller } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { AdvanceReboot } from "./commands.ts";

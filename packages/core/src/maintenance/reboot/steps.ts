@@ -1,4 +1,4 @@
-/** What a reboot does next (docs/internals/maintenance/reboots.md). The controller asks whether there is anything, and the rule writes it. */
+/** What a reboot does next (docs/internals/maintenance.md). The controller asks whether there is anything, and the rule writes it. */
 import { isInherited } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";

@@ -1,5 +1,5 @@
 /**
- * The operation kind "rollout" (docs/internals/maintenance/rollouts.md).
+ * The operation kind "rollout" (docs/internals/maintenance.md).
  *
  * Invariant: a system is confirmed only after the node, and the instances that can run nowhere else, were healthy on it. Until then the
  * node's own timer or watchdog brings the old one back, so every wait between the trial and the confirmation ends before that.

@@ -1,4 +1,4 @@
-/** The nouns `rollout`, `node-system` and `node-pin` (docs/internals/maintenance/rollouts.md). */
+/** The nouns `rollout`, `node-system` and `node-pin` (docs/internals/maintenance.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { nodeSystemRules, nodeSystemView } from "./assignment.ts";
 import { rolloutBlocked, systemDrift } from "./conditions.ts";

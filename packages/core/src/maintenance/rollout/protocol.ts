@@ -1,4 +1,4 @@
-/** What members and agents tell each other about a host's system (docs/internals/maintenance/rollouts.md). Agents import only its types. */
+/** What members and agents tell each other about a host's system (docs/internals/maintenance.md). Agents import only its types. */
 import * as Schema from "effect/Schema";
 import { offerFields } from "../../bundles/catalogue/events.ts";
 import { between, hex, Index, listOf, text } from "../../kernel/fields.ts";

@@ -1,4 +1,4 @@
-/** What signers sign of a rollout's system (docs/internals/identity/signing.md). Agents load it, so it needs no Effect. */
+/** What signers sign of a rollout's system (docs/internals/identity.md). Agents load it, so it needs no Effect. */
 import { declarationDigest } from "../../identity/signature/declaration.ts";
 import type { System } from "./protocol.ts";
 

@@ -1,4 +1,4 @@
-/** The rows of rollouts (docs/internals/maintenance/rollouts.md). The work itself is in an operation's rows. */
+/** The rows of rollouts (docs/internals/maintenance.md). The work itself is in an operation's rows. */
 import { hash } from "node:crypto";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";

@@ -1,4 +1,4 @@
-/** The protocol between an installer and a member (docs/internals/metal/machines.md). Without Schemas, so that the installer stays small. */
+/** The protocol between an installer and a member (docs/internals/metal.md). Without Schemas, so that the installer stays small. */
 import { declarationDigest } from "../../identity/signature/declaration.ts";
 import type { SentTrust } from "../../identity/signature/trust.ts";
 import type { System } from "../objects/objects.ts";

@@ -1,4 +1,4 @@
-/** What a machine is given. Each object has one owner, and names the others only by digest (docs/internals/metal/machines.md). */
+/** What a machine is given. Each object has one owner, and names the others only by digest (docs/internals/metal.md). */
 import * as Schema from "effect/Schema";
 import { Sha256 } from "../../cluster/agent-token/events.ts";
 import { GroupName, Labels } from "../../kernel/labels.ts";

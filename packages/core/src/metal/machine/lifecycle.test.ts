@@ -207,7 +207,7 @@ it("from active nothing reaches a wipe without an operator's recorded consent to
 });
 
 it("the manual has the table's diagram (rewrite it with AETHER_WRITE_DOCS=1)", () => {
-  const path = join(import.meta.dirname, "../../../../../docs/internals/metal/machines.md");
+  const path = join(import.meta.dirname, "../../../../../docs/internals/metal.md");
   const id = (phase: string | null): string => phase?.replace("-", "_") ?? "[*]";
   const made = [
     "```mermaid\nstateDiagram-v2\n  install_pending: install-pending",

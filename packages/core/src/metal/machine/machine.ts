@@ -1,4 +1,4 @@
-/** The nouns `machine` and `inventory` (docs/internals/metal/machines.md). */
+/** The nouns `machine` and `inventory` (docs/internals/metal.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import type { MachineView } from "../install-protocol/installed.ts";
 import { defineNoun } from "../../kernel/noun.ts";

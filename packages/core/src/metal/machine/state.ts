@@ -1,4 +1,4 @@
-/** A machine: hardware that is known by its identity (docs/internals/metal/machines.md). */
+/** A machine: hardware that is known by its identity (docs/internals/metal.md). */
 import { identityKeys } from "../hardware/identity.ts";
 import type { MachineIdentity } from "../hardware/inventory.ts";
 import { imageTokens } from "../image-token/state.ts";

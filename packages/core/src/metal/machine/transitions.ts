@@ -1,4 +1,4 @@
-/** The lifecycle as data. `evolveMachine` refuses any other step, and the diagram of docs/internals/metal/machines.md is made from this. */
+/** The lifecycle as data. `evolveMachine` refuses any other step, and the diagram of docs/internals/metal.md is made from this. */
 import type { MachineEvent } from "./events.ts";
 
 export const phases = [

@@ -1,4 +1,4 @@
-/** Under which name a machine is switched (docs/internals/fencing/fence-api.md). */
+/** Under which name a machine is switched (docs/internals/fencing.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { isNode } from "../../fencing/levels/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";

@@ -1,5 +1,5 @@
 /**
- * The format of Aether's system (docs/internals/metal/system-artifact.md). Without Schemas, because agents load it.
+ * The format of Aether's system (docs/internals/metal.md). Without Schemas, because agents load it.
  *
  * An agent never has the whole artifact, so it cannot check the artifact's digest. It checks each block by the index, and the index by
  * the manifest. A signature must therefore cover the manifest's bytes.

@@ -1,5 +1,5 @@
 /**
- * Moves cloud disks to another node of their zone, with their volumes (docs/internals/storage/volumes-on-cloud-disks.md#moves). The same
+ * Moves cloud disks to another node of their zone, with their volumes (docs/internals/storage.md). The same
  * steps serve a dead node, a drain and `aether volume migrate`:
  * 1. The nodes bid. If none can take the disks, the reason is recorded, and the nodes are asked again.
  * 2. The move is planned. The target holds room for each user as its successor, and loads its image.

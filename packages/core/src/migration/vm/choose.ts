@@ -1,5 +1,5 @@
 /**
- * Decides the start of a machine's live migration, in three steps (docs/internals/workloads/migration.md). decide.ts has its end.
+ * Decides the start of a machine's live migration, in three steps (docs/internals/workloads.md). decide.ts has its end.
  * 1. `decideMigrate` checks the request, and starts the operation, which holds the instance.
  * 2. `findLot` says whether the operation is ready for its auction, and what the nodes are asked. The leader collects their answers.
  * 3. `decideChoice` evaluates the answers: it begins the migration to the best node, has the auction repeated, or fails the operation.

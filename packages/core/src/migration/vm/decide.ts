@@ -1,5 +1,5 @@
 /**
- * The end of a migration: its commit or its abort (docs/internals/workloads/migration.md).
+ * The end of a migration: its commit or its abort (docs/internals/workloads.md).
  *
  * Invariants:
  * - Only an open migration commits or aborts, so it does one of the two, once.

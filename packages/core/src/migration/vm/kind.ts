@@ -1,5 +1,5 @@
 /**
- * The operation that migrates one running machine (docs/internals/workloads/migration.md). Its one target is the source's node, which it
+ * The operation that migrates one running machine (docs/internals/workloads.md). Its one target is the source's node, which it
  * does not hold: the reboot that drains the node does. Its steps give no orders. They follow the migration's row, which both nodes see.
  */
 import * as Schema from "effect/Schema";

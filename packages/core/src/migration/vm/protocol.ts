@@ -1,5 +1,5 @@
 /**
- * What the two nodes of a live migration are told, and what they answer (docs/internals/workloads/migration.md). Agents load this file, so
+ * What the two nodes of a live migration are told, and what they answer (docs/internals/workloads.md). Agents load this file, so
  * it holds no Schema.
  *
  * Invariant: at most one guest runs. A source that has begun to send memory starts no guest, and continues none that it has handed over,

@@ -1,6 +1,6 @@
 /**
  * A live migration, from the choice of its target on: what two nodes have agreed to, and what each still holds for it
- * (docs/internals/workloads/migration.md). Its rules are in `maintenance/migration`.
+ * (docs/internals/workloads.md). Its rules are in `maintenance/migration`.
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";

@@ -1,5 +1,5 @@
 /**
- * Decides the course of a volume's migration, once choose.ts has found its target (docs/internals/storage/volume-migration.md).
+ * Decides the course of a volume's migration, once choose.ts has found its target (docs/internals/storage.md).
  *
  *   copying ─► stopping ─► sealing ─► committed ─► verified ─► discarding
  *      └───────────┴──────────┴─► aborted  └─────► disputed ───────┘

@@ -1,5 +1,5 @@
 /**
- * Decides how a drain moves its node's volumes (docs/internals/storage/volume-migration.md#in-a-drain). It starts ordinary migrations, one
+ * Decides how a drain moves its node's volumes (docs/internals/storage.md). It starts ordinary migrations, one
  * at a time, while the planner lets their instances run on (`listAwaitedVolumes`). Each set of volumes has one of these outcomes:
  * - It moves. The drain waits until the node has deleted its copy, since a drained node may be switched off or erased.
  * - It is known not to move before anything is copied: the rows refuse it, or no node bids. That is recorded, and its instances then stop

@@ -1,5 +1,5 @@
 /**
- * The operation that migrates volumes (docs/internals/storage/volume-migration.md). Its one target is the source's node, which it does
+ * The operation that migrates volumes (docs/internals/storage.md). Its one target is the source's node, which it does
  * not hold. Its steps give no orders. They follow the migration's row, which both nodes see, and which outlasts the operation.
  */
 import * as Schema from "effect/Schema";

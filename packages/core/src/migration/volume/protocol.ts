@@ -1,5 +1,5 @@
 /**
- * What the nodes of a volume's migration are told, and what they answer (docs/internals/storage/volume-migration.md). Agents load this
+ * What the nodes of a volume's migration are told, and what they answer (docs/internals/storage.md). Agents load this
  * file, so it holds no Schema. One node is both source and target when only the driver changes.
  *
  * Invariant: a volume is bound to a copy only when both sides have sealed their data, and have computed the same checksum. A sealed

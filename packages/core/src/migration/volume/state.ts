@@ -1,6 +1,6 @@
 /**
  * A volume's migration, from the choice of its target until the source has deleted its copy
- * (docs/internals/storage/volume-migration.md). Its rules are in `maintenance/volume-migration`.
+ * (docs/internals/storage.md). Its rules are in `maintenance/volume-migration`.
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";

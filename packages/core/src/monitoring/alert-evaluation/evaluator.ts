@@ -1,5 +1,5 @@
 /**
- * Evaluates all rules (docs/internals/monitoring/alerts.md). Every member runs one, so a new leader knows how long things have been wrong; only the
+ * Evaluates all rules (docs/internals/monitoring.md). Every member runs one, so a new leader knows how long things have been wrong; only the
  * leader's commands are submitted. `now` is monotonic, `clusterNow` is cluster time.
  */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";

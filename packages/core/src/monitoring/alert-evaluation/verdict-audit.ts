@@ -1,4 +1,4 @@
-/** Finds the verdicts of one condition that only the periodic sweep has changed (docs/internals/subscriptions.md). Times are cluster time. */
+/** Finds the verdicts of one condition that only the periodic sweep has changed (docs/internals/controllers.md). Times are cluster time. */
 import type { SubjectReads } from "../../kernel/subscriptions/subject-reads.ts";
 
 export type Verdict = "well" | "breach" | "unknown";

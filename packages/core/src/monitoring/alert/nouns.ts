@@ -1,4 +1,4 @@
-/** The nouns `alert` and `silence` (docs/internals/monitoring/alerts.md). Neither is in backups. */
+/** The nouns `alert` and `silence` (docs/internals/monitoring.md). Neither is in backups. */
 import { defineNoun } from "../../kernel/noun.ts";
 import { alertExpiry, alertRules, silenceRules } from "./decide.ts";
 import { alertEvents, silenceEvents } from "./events.ts";

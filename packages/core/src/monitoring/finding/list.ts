@@ -1,4 +1,4 @@
-/** The one list of what is wrong (docs/internals/monitoring/alerts.md). A finding that has lasted for its rule's time is stored as an alert. */
+/** The one list of what is wrong (docs/internals/monitoring.md). A finding that has lasted for its rule's time is stored as an alert. */
 import { alertId } from "../../kernel/alert-id.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { byName, type World } from "../../kernel/world.ts";

@@ -1,4 +1,4 @@
-/** The noun `log-sink` (docs/internals/monitoring/log-sinks.md). */
+/** The noun `log-sink` (docs/internals/monitoring.md). */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { isAdmin, notAdmin } from "../../cluster/cluster/access.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";

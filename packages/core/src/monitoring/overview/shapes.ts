@@ -1,4 +1,4 @@
-/** The fleet at a glance, and the frames of the stream that keeps it current (docs/internals/monitoring/dashboard.md). */
+/** The fleet at a glance, and the frames of the stream that keeps it current (docs/internals/monitoring.md). */
 import * as Schema from "effect/Schema";
 import { Verdict } from "../health/shapes.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";

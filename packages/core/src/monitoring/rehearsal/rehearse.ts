@@ -1,5 +1,5 @@
 /**
- * Says what the loss of nodes would do (docs/internals/monitoring/rehearsal.md). It asks the nodes for bids once, and then plays each loss in a
+ * Says what the loss of nodes would do (docs/internals/monitoring.md). It asks the nodes for bids once, and then plays each loss in a
  * turn of its own, because a draft needs a world that stands still.
  */
 import { agents } from "../../cluster/agent/state.ts";

@@ -1,4 +1,4 @@
-/** `aether why`: finds the subject, runs its rules, and puts the answer together (docs/internals/monitoring/why.md). */
+/** `aether why`: finds the subject, runs its rules, and puts the answer together (docs/internals/monitoring.md). */
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import type { Rejection } from "../../kernel/command.ts";

@@ -1,5 +1,5 @@
 /**
- * The part of the log that the rules ask for (docs/internals/monitoring/why.md).
+ * The part of the log that the rules ask for (docs/internals/monitoring.md).
  *
  * A *topic* joins the nouns that are about one thing, such as a workload with its placements and auctions. A topic that is not loaded is
  * empty, and is noted as wanted. The member then reads the log backwards once for all wanted topics, and runs the rules again.

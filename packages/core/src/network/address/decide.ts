@@ -1,6 +1,6 @@
 /**
  * The rules of addresses. A released one is held, because a node with a stale view may send to it, and may admit it as a caller
- * (docs/internals/network/README.md#reuse). The rules check what rows can say; the controller adds what only the leader observes.
+ * (docs/internals/network.md). The rules check what rows can say; the controller adds what only the leader observes.
  */
 import { firstLost } from "../../cluster/agent/port-reuse-horizon.ts";
 import { isSettled } from "../../cluster/generation/state.ts";

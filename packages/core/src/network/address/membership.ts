@@ -1,4 +1,4 @@
-/** The groups that the files put an instance into (docs/internals/network/README.md#groups). */
+/** The groups that the files put an instance into (docs/internals/network.md). */
 import { findAlias } from "../../delivery/application/alias.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deploymentsOf } from "../../delivery/deployment/state.ts";

@@ -1,5 +1,5 @@
 /**
- * When the private network's keys of the cluster file may change (docs/internals/network/README.md#the-cluster-file). A change is refused
+ * When the private network's keys of the cluster file may change (docs/internals/network.md). A change is refused
  * if it would cut off something that runs.
  */
 import { agents } from "../../cluster/agent/state.ts";

@@ -1,5 +1,5 @@
 /**
- * The cloud disks that can only move together, and whether they must leave their node (docs/internals/storage/volumes-on-cloud-disks.md).
+ * The cloud disks that can only move together, and whether they must leave their node (docs/internals/storage.md).
  * Such a *set* is closed: it has each instance that writes or reads a volume of its disks, or is in a group with one that does, and each
  * disk that these instances have on the same node.
  */

@@ -1,5 +1,5 @@
 /**
- * What the deployment of a service with volumes demands of its workload's update (docs/internals/delivery/deployments.md). Such instances
+ * What the deployment of a service with volumes demands of its workload's update (docs/internals/delivery.md). Such instances
  * may form a quorum, and a bad release can damage their data, so each new instance has to prove itself before the next one stops.
  * Everything here follows from the rows, so a new leader goes on where the last one was.
  */

@@ -1,4 +1,4 @@
-/** The node of an instance that `stay`s, or keeps its data in a folder of the node: docs/internals/workloads/workloads.md. */
+/** The node of an instance that `stay`s, or keeps its data in a folder of the node: docs/internals/workloads.md. */
 import { fences, isProven } from "../../fencing/fence/state.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Placement } from "../../workloads/placement/state.ts";

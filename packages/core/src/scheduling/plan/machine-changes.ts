@@ -1,5 +1,5 @@
 /**
- * The two ways in which a machine runs on although its workload has a new revision (docs/internals/workloads/virtual-machines.md#changes):
+ * The two ways in which a machine runs on although its workload has a new revision (docs/internals/workloads.md):
  * its node makes the change while the guest runs, or a person has deferred the change to the next restart. A process or container takes one
  * change in the first way: larger folder volumes.
  */

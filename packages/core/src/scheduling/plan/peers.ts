@@ -1,5 +1,5 @@
 /**
- * Keeps the roster of a service with `[peers]`, lets its placements start, and orders its hooks (docs/internals/workloads/peers.md).
+ * Keeps the roster of a service with `[peers]`, lets its placements start, and orders its hooks (docs/internals/workloads.md).
  * roster/membership.ts has the rules; this file reads their facts from the rows, and turns their result into events.
  */
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";

@@ -1,6 +1,6 @@
 /**
  * Compares a workload with its placements: what to stop and restart, and which instances need a node
- * (docs/internals/workloads/workloads.md). A plan has no memory, and is made again from the rows after every change.
+ * (docs/internals/workloads.md). A plan has no memory, and is made again from the rows after every change.
  *
  * 1. planner.ts decides about each instance in turn. availability-budget.ts limits how many instances go down or move at once,
  *    overlap.ts says which may run twice for a while, and leaving-node.ts which must leave their nodes.

@@ -1,6 +1,6 @@
 /**
  * Make before break: an instance that stops for an update or a move first gets a successor, a node that holds room for it and has loaded
- * what it needs to start (docs/internals/workloads/successors.md).
+ * what it needs to start (docs/internals/workloads.md).
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";

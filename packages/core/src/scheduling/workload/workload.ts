@@ -1,4 +1,4 @@
-/** The noun `workload` (docs/internals/workloads/workloads.md). */
+/** The noun `workload` (docs/internals/workloads.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { renderJobName } from "../../workloads/names/view.ts";
 import { workloadEvents } from "../../workloads/workload/events.ts";

@@ -1,4 +1,4 @@
-/** The noun `audit-sink` (docs/internals/sites/audit-sinks.md). */
+/** The noun `audit-sink` (docs/internals/sites.md). */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject } from "../../kernel/command.ts";
 import type { Condition } from "../../kernel/condition.ts";

@@ -1,5 +1,5 @@
 /**
- * The flip of a bond's mode at both ends of a link (docs/internals/sites/bond-flip.md). The ends settle the outcome between themselves.
+ * The flip of a bond's mode at both ends of a link (docs/internals/sites.md). The ends settle the outcome between themselves.
  *
  * Invariant: the coordinator is told to confirm only when both ends have verified. The participant is told only an outcome that the
  * coordinator can no longer contradict, or to go back when the coordinator has left the cluster.

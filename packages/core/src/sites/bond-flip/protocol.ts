@@ -1,4 +1,4 @@
-/** What the cluster and the two ends of a bond tell each other (docs/internals/sites/bond-flip.md). The agent loads it, so it holds no Schema. */
+/** What the cluster and the two ends of a bond tell each other (docs/internals/sites.md). The agent loads it, so it holds no Schema. */
 import type { Bond, DrbdDevice } from "../facts/events.ts";
 
 export const bondFlipKind = "bond-flip";

@@ -1,5 +1,5 @@
 /**
- * A node's facts as far as they can be relied on (docs/internals/sites/facts.md). The agent replaces a reading that is 30 s old by
+ * A node's facts as far as they can be relied on (docs/internals/sites.md). The agent replaces a reading that is 30 s old by
  * `unknown`, and its heartbeats prove that it still can. So the rows alone say whether facts are fresh, and readings need not be events.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";

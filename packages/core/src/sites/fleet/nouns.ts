@@ -1,4 +1,4 @@
-/** The nouns `site` and `site-report` (docs/internals/sites/fleet.md). */
+/** The nouns `site` and `site-report` (docs/internals/sites.md). */
 import type { Finding } from "../../kernel/condition.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun } from "../../kernel/noun.ts";

@@ -1,4 +1,4 @@
-/** What a site signs and sends to its hub (docs/internals/sites/fleet.md). The hub trusts none of it beyond its own row. */
+/** What a site signs and sends to its hub (docs/internals/sites.md). The hub trusts none of it beyond its own row. */
 import { createPublicKey, verify } from "node:crypto";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";

@@ -1,5 +1,5 @@
 /**
- * Holds people's commands to the risk classes and the versions of the site's profile (docs/internals/sites/profiles.md).
+ * Holds people's commands to the risk classes and the versions of the site's profile (docs/internals/sites.md).
  *
  * The gates look at the events that a rule decides, and not at the command, so one line covers every command that leads to an operation.
  * The rule runs first, and its own refusal stands. Then each of its events goes through these steps:

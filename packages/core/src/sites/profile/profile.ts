@@ -1,4 +1,4 @@
-/** The noun `site-profile` (docs/internals/sites/profiles.md). */
+/** The noun `site-profile` (docs/internals/sites.md). */
 import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { profileDeviation } from "./deviations.ts";

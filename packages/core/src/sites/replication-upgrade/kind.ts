@@ -1,5 +1,5 @@
 /**
- * The operation that gives DRBD volumes more copies (docs/internals/sites/replication-upgrade.md). A target is a primary's node, and goes
+ * The operation that gives DRBD volumes more copies (docs/internals/sites.md). A target is a primary's node, and goes
  * through the steps once for each of its volumes. The steps give no orders: they write to the volume's row, which all its nodes see.
  *
  * Invariants: no step changes the primary's data. A new copy is on trial, and so is never awaited or promoted, until the primary has

@@ -1,5 +1,5 @@
 /**
- * What applying objects would change (docs/internals/sources/apply.md). The route that plans and the command that applies both ask here.
+ * What applying objects would change (docs/internals/sources.md). The route that plans and the command that applies both ask here.
  *
  * Invariant: but for those of owners, its events are those of ordinary commands, decided as the caller's in the order of the kinds. So an
  * apply does nothing that its caller could not do command by command.

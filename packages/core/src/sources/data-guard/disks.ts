@@ -2,7 +2,7 @@
  * The disks that a command's events take from the cluster for good.
  *
  * In a cloud the leader deletes the machine of a node that leaves or is replaced, or whose agent is revoked.
- * On other providers no event erases a disk: the command that does it looks at the disk first (docs/internals/cluster/hosts.md).
+ * On other providers no event erases a disk: the command that does it looks at the disk first (docs/internals/cluster.md).
  * There a member that leaves strands its volumes, because no host can take its name again.
  * An agent strands nothing: its volumes are bound to its name, under which its host can join again.
  * But a revoked agent deletes the root disks that are no volumes.

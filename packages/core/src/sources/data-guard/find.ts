@@ -1,5 +1,5 @@
 /**
- * What a change puts at stake (docs/internals/storage/data-at-stake.md). Every way into the cluster asks here.
+ * What a change puts at stake (docs/internals/storage.md). Every way into the cluster asks here.
  *
  * It compares the world before and after the change, so it needs no list of commands. Its cost is that of the things which the change
  * touches. It is in `delivery` because a service's volumes are those of its release, before any workload has that spec.

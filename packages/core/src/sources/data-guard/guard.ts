@@ -1,5 +1,5 @@
 /**
- * The one guard of data (docs/internals/storage/data-at-stake.md). It follows every command of the registry, and looks at the events
+ * The one guard of data (docs/internals/storage.md). It follows every command of the registry, and looks at the events
  * that the command's rule has decided. So no rule has to call it, and a new command cannot forget it.
  *
  * Invariant: no entry deletes, strands or hands over a volume with data, or shortens the life of its backups, unless a person's command

@@ -1,4 +1,4 @@
-/** A git source: a branch or tag whose commits the leader applies (docs/internals/sources/git.md). */
+/** A git source: a branch or tag whose commits the leader applies (docs/internals/sources.md). */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { foreignEvent, type EventContext, type Identity } from "../../kernel/event.ts";

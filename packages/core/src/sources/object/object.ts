@@ -1,4 +1,4 @@
-/** An object is what one file, or one table of a file, declares (docs/internals/sources/apply.md). */
+/** An object is what one file, or one table of a file, declares (docs/internals/sources.md). */
 import * as Schema from "effect/Schema";
 import { matching } from "../../kernel/fields.ts";
 import { privateField } from "../../kernel/private-fields.ts";

@@ -1,4 +1,4 @@
-/** A plan that waits for a person's approval (docs/internals/sources/proposals.md). */
+/** A plan that waits for a person's approval (docs/internals/sources.md). */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import { dayMs } from "../../kernel/person.ts";
 import type { Table } from "../../kernel/world.ts";

@@ -1,5 +1,5 @@
 /**
- * A claim is something that a service or job names, and that its scope does not give it (docs/internals/identity/access-scopes.md#claims).
+ * A claim is something that a service or job names, and that its scope does not give it (docs/internals/identity.md).
  * A writer with that scope may keep an application's claims, and add none.
  */
 import { parseSecretReference } from "../../config/references.ts";

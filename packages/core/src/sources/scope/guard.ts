@@ -1,5 +1,5 @@
 /**
- * Keeps somebody with a scope within it (docs/internals/identity/access-scopes.md#writes). Before the rule, the command and its subject must
+ * Keeps somebody with a scope within it (docs/internals/identity.md). Before the rule, the command and its subject must
  * be theirs. After the rule, the application may have no claim that it did not have before, and the scope must keep to its quotas.
  */
 import { DeployApplication, RemoveService, RevertService, ScaleService } from "../../delivery/application/commands.ts";

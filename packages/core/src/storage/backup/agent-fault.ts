@@ -18,7 +18,7 @@ function findReplayFault(world: World, job: VolumeJobRow, node: string): string 
 
 /**
  * An agent without `capturesInPasses` lists the first of a backup's two parts as a backup with the consistency `none`, and would restore it
- * alone (docs/internals/storage/capture.md#in-the-repository). The catalog cannot tell that from a backup of live files.
+ * alone (docs/internals/storage.md). The catalog cannot tell that from a backup of live files.
  */
 function findFirstPartFault(world: World, job: VolumeJobRow, node: string): string | null {
   if (!supports(world, "capturesInPasses") || agentSupports(world, node, "capturesInPasses")) return null;

@@ -1,6 +1,6 @@
 /**
  * A database's log is of use only after a base backup. So the leader requests one at once when the node reports that none leads to the present
- * data: for a new database, and after a gap (docs/internals/storage/databases.md#the-copy-of-the-log).
+ * data: for a new database, and after a gap (docs/internals/storage.md).
  *
  * The job is no part of a set, so it refuses no request. A list runs beside it, and a restore cancels it. It counts as scheduled, so a volume
  * that began empty does not bury an earlier volume's backups with it.

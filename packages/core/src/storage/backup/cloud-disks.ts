@@ -1,5 +1,5 @@
 /**
- * What jobs do about cloud disks (docs/internals/storage/volumes-on-cloud-disks.md). A job waits for the disk of its volume. A restore
+ * What jobs do about cloud disks (docs/internals/storage.md). A job waits for the disk of its volume. A restore
  * gives a new disk to a volume that it makes, and to one whose disk is gone or cannot come to the job's node.
  */
 import type { DomainEvent } from "../../kernel/event.ts";

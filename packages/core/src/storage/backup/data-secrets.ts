@@ -1,5 +1,5 @@
 /**
- * Secrets go with the data of the volumes that hold them (docs/internals/workloads/secrets.md#secrets-and-data).
+ * Secrets go with the data of the volumes that hold them (docs/internals/workloads.md).
  *
  * A backup has the values of its time. For a snapshot, an undo, and a value that the backup lacks, the secret's own row has them. The entry
  * that ends a restore sets the secret, so no instance starts on the restored data with another value.

@@ -1,5 +1,5 @@
 /**
- * The rules of jobs on volumes: snapshots, backups, verifications, lists and restores (docs/internals/storage/volume-backups.md). The rules
+ * The rules of jobs on volumes: snapshots, backups, verifications, lists and restores (docs/internals/storage.md). The rules
  * are here and not in job/, because they read placements and catalogs. A catalog holds what nodes have reported of a volume's backups and
  * snapshots.
  *

@@ -1,4 +1,4 @@
-/** A drill boots a copy of a machine's backup on some node that has room (docs/internals/storage/machine-backups.md#drills). */
+/** A drill boots a copy of a machine's backup on some node that has room (docs/internals/storage.md). */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";

@@ -1,5 +1,5 @@
 /**
- * Storage pools that snapshots are filling (docs/internals/storage/disk-drivers.md). A full pool fails the writes of all its volumes, so
+ * Storage pools that snapshots are filling (docs/internals/storage.md). A full pool fails the writes of all its volumes, so
  * scheduled snapshots give way first. Those that a person has taken are never removed.
  */
 import { agents } from "../../cluster/agent/state.ts";

@@ -1,4 +1,4 @@
-/** The nouns `volume-job`, `volume-backup` and `vm-snapshot` (docs/internals/storage/volume-backups.md). */
+/** The nouns `volume-job`, `volume-backup` and `vm-snapshot` (docs/internals/storage.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { volumeJobEvents } from "../job/events.ts";
 import { evolveVolumeJob, volumeJobs } from "../job/state.ts";

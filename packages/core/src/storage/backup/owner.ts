@@ -1,6 +1,6 @@
 /**
  * Whose a volume's backups are. A repository files them under the volume's id, and that id is free for another application once the volume
- * is deleted (docs/internals/storage/volume-backups.md#owners).
+ * is deleted (docs/internals/storage.md).
  */
 import type { World } from "../../kernel/world.ts";
 import { listDataOwnerNames, listRenamedFrom } from "../../workloads/names/application-names.ts";

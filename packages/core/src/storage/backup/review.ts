@@ -1,5 +1,5 @@
 /**
- * Decides the next step for one volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
+ * Decides the next step for one volume's jobs and schedules that follows from the rows alone (docs/internals/storage.md).
  * The leader asks again after each step, so a review gives only the first of these that has something to do:
  *
  * 0. Record that the cluster has a shared repository, if the catalog has a backup there.

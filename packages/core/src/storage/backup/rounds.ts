@@ -1,5 +1,5 @@
 /**
- * Gives each repository one check and one prune for all backups of a round, such as a night's (docs/internals/storage/volume-backups.md#upkeep).
+ * Gives each repository one check and one prune for all backups of a round, such as a night's (docs/internals/storage.md).
  * Each volume still has its own upkeep, because the retention rules are its own.
  *
  * 1. An upkeep waits for the backups that were requested before it. Later ones do not count, so they cannot hold it up for ever.

@@ -1,5 +1,5 @@
 /**
- * A volume has one timeline, on which a restore is a step (docs/internals/storage/volume-backups.md#the-timeline). So its newest backup is
+ * A volume has one timeline, on which a restore is a step (docs/internals/storage.md). So its newest backup is
  * not always its last: a restore that goes back leaves the later backups behind. That lasts until the next backup, which after-restore.ts
  * requests. Meanwhile the restore's job tells which backup is the newest:
  *

@@ -1,6 +1,6 @@
 /**
  * What the scheduler does for an application's volumes, beyond what volume-claims.ts does for every volume
- * (docs/internals/storage/application-volumes.md).
+ * (docs/internals/storage.md).
  *
  * Invariant: all live users of a local volume are on its node. No user gets a placement while the data is replaced.
  */

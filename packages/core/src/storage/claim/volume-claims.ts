@@ -1,6 +1,6 @@
 /**
  * What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node
- * (docs/internals/storage/volumes.md). Claims commit with the placement.
+ * (docs/internals/storage.md). Claims commit with the placement.
  *
  * A claim is looked at three times:
  * 1. When a spec is declared, `volumesRefusal` refuses what could never work.

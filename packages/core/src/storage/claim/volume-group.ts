@@ -1,6 +1,6 @@
 /**
  * The instances that must share a node, because they mount the same local volumes of their application
- * (docs/internals/storage/application-volumes.md). Such a *group* is closed: a member's other local volumes belong to it, and so do their users.
+ * (docs/internals/storage.md). Such a *group* is closed: a member's other local volumes belong to it, and so do their users.
  * Services that share a network are tied together in the same way.
  *
  * The group is read from what the application heads for, and not from the workloads that exist. A job that runs before a release is placed

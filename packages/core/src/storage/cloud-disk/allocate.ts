@@ -1,5 +1,5 @@
 /**
- * Chooses the cloud disk for volumes that are born on a node, or copied to it (docs/internals/storage/volumes-on-cloud-disks.md).
+ * Chooses the cloud disk for volumes that are born on a node, or copied to it (docs/internals/storage.md).
  * Placements, restores, migrations and `volume create` all ask here. The first of these is the disk:
  * 1. One that has a volume of the same instance or group, because these can only move together.
  * 2. One that has only small volumes of the same application, because vendors have a least size and few attachments.

@@ -1,4 +1,4 @@
-/** The noun `cloud-disk` (docs/internals/storage/cloud-disks.md). */
+/** The noun `cloud-disk` (docs/internals/storage.md). */
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";

@@ -1,5 +1,5 @@
 /**
- * What the leader and an agent tell each other about a cloud disk (docs/internals/storage/cloud-disks.md). It loads no Effect.
+ * What the leader and an agent tell each other about a cloud disk (docs/internals/storage.md). It loads no Effect.
  *
  * The node that the disk is attached to gets one order at a time, and answers each with a report that names the order's `round`:
  * 1. `format`: make the file system, with this UUID, unless the device has it already. Mount nothing. The answer is `formatted`.

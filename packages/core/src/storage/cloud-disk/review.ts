@@ -1,5 +1,5 @@
 /**
- * The next step of a cloud disk (docs/internals/storage/cloud-disks.md). `reviewCloudDisk` writes the intents, and `findDiskCall` says which
+ * The next step of a cloud disk (docs/internals/storage.md). `reviewCloudDisk` writes the intents, and `findDiskCall` says which
  * call to the vendor an intent is waiting for.
  *
  * Invariants:

@@ -1,4 +1,4 @@
-/** The noun `database` (docs/internals/storage/databases.md). Nodes find their databases again, so the cluster's backups hold none. */
+/** The noun `database` (docs/internals/storage.md). Nodes find their databases again, so the cluster's backups hold none. */
 import { defineNoun } from "../../kernel/noun.ts";
 import { databaseConditions } from "./conditions.ts";
 import { databaseController, databaseRules } from "./decide.ts";

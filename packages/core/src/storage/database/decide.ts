@@ -1,5 +1,5 @@
 /**
- * The rules of databases (docs/internals/storage/databases.md). An agent names a database that its view lacks in its own report. The leader
+ * The rules of databases (docs/internals/storage.md). An agent names a database that its view lacks in its own report. The leader
  * makes the row, and keeps its node and its terms in step with the volume and the policy. From then on the node sends receipts for the row.
  */
 import { agents } from "../../cluster/agent/state.ts";

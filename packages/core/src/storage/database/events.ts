@@ -1,4 +1,4 @@
-/** The events of databases (docs/internals/storage/databases.md). Their id is that of the volume which has the data. */
+/** The events of databases (docs/internals/storage.md). Their id is that of the volume which has the data. */
 import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";

@@ -1,5 +1,5 @@
 /**
- * What one log and its base backups can restore, and what of them the retention needs (docs/internals/storage/databases.md#the-graph).
+ * What one log and its base backups can restore, and what of them the retention needs (docs/internals/storage.md).
  * Agents load this file.
  *
  * The chain of pieces falls into runs: a run ends where the next piece forks, begins anew, or is missing. A run that forks has its origin in

@@ -1,5 +1,5 @@
 /**
- * The pieces of a database's log, as their names tell them (docs/internals/storage/databases.md#the-graph). Agents load this file.
+ * The pieces of a database's log, as their names tell them (docs/internals/storage.md). Agents load this file.
  *
  * Each piece names the piece that was the newest when it was written, also after a restore or a gap. So the pieces form one chain in the
  * order of the clock, and a time means the data that the database had at that time. Only two writers, or a repeated upload, make it branch.

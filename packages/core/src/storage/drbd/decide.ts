@@ -1,6 +1,6 @@
 /**
  * Decides what people may do with a volume's DRBD copies (resync one, remove one, choose one as the primary), and which of the nodes' reports
- * are recorded (docs/internals/storage/drbd.md). The steps that the cluster takes by itself are in review.ts.
+ * are recorded (docs/internals/storage.md). The steps that the cluster takes by itself are in review.ts.
  *
  * Invariant: a copy's data is discarded only while the primary is known to have all data. `whyPrimaryUnsure` is that check.
  *

@@ -1,4 +1,4 @@
-/** The events of the noun `volume` about its DRBD copies (docs/internals/storage/drbd.md). */
+/** The events of the noun `volume` about its DRBD copies (docs/internals/storage.md). */
 import * as Schema from "effect/Schema";
 import { IpAddress, Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";

@@ -1,4 +1,4 @@
-/** What the nodes of a DRBD volume are told, and what they answer (docs/internals/storage/drbd.md). Agents load this file. */
+/** What the nodes of a DRBD volume are told, and what they answer (docs/internals/storage.md). Agents load this file. */
 
 /**
  * `preparing`: its node makes it empty, and nobody connects to it. `outdated`: it may be behind, and catches up when it is connected.

@@ -1,5 +1,5 @@
 /**
- * Decides the next step for a DRBD volume from the rows and its nodes' reports (docs/internals/storage/drbd.md). Each step changes the
+ * Decides the next step for a DRBD volume from the rows and its nodes' reports (docs/internals/storage.md). Each step changes the
  * volume's order, which voids all reports, and the next step rests on the answers to the new order. So a review takes only the first of these:
  *
  * 1. Bring one copy up to date: remove it, follow its node's address, or change its state.

@@ -1,4 +1,4 @@
-/** What may leave a lost node without a proven fence, because its file has `failover` (docs/internals/fencing/failover.md). */
+/** What may leave a lost node without a proven fence, because its file has `failover` (docs/internals/fencing.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";

@@ -1,5 +1,5 @@
 /**
- * The volumes that are copied at one moment and promoted together (docs/internals/storage/volumes.md#several-disks): the replicated disks of
+ * The volumes that are copied at one moment and promoted together (docs/internals/storage.md): the replicated disks of
  * one machine and, with `failover`, the folders of one instance or of one group.
  * Invariant: all of them are promoted in one entry, or none is, since the instance can run only where all its volumes are.
  */

@@ -1,4 +1,4 @@
-/** What the promotion of a volume's replica would lose, and when it may happen (docs/internals/storage/volumes.md). */
+/** What the promotion of a volume's replica would lose, and when it may happen (docs/internals/storage.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";

@@ -1,5 +1,5 @@
 /**
- * After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/storage/volumes.md).
+ * After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/storage.md).
  *
  * Invariant: while two nodes may have the newest data, no instance starts on the volume and nothing is copied over either.
  */

@@ -1,6 +1,6 @@
 /**
  * Which volumes get a standby in place of copies, and what that means for the other volumes of their set
- * (docs/internals/storage/standby.md). `failover = "0s"` asks for one, and only a running PostgreSQL can have one.
+ * (docs/internals/storage.md). `failover = "0s"` asks for one, and only a running PostgreSQL can have one.
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";

@@ -52,7 +52,7 @@ export const deadHostsMax = 8;
 export const pieceIdPattern = /^\d{13}-[0-9a-f]{8}$/;
 /** The newest spans of a database that are reported. */
 export const spansMax = 100;
-/** Why a restore could not replay a database's log (docs/internals/storage/databases.md#a-restore). */
+/** Why a restore could not replay a database's log (docs/internals/storage.md). */
 export const replayFaults = ["no_log", "before_window", "in_gap", "after_log", "damaged_log", "replay_failed"] as const;
 
 /** When a node set data aside, by its own clock. */

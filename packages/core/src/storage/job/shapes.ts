@@ -1,4 +1,4 @@
-/** What is asked of a job on a volume, and what its node reports (docs/internals/storage/volume-backups.md). */
+/** What is asked of a job on a volume, and what its node reports (docs/internals/storage.md). */
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { SecretPath, Sealed } from "../../workloads/secret/events.ts";
@@ -46,7 +46,7 @@ export const ReplayTarget = Schema.Union([
 /** Oldest first. What lies between two of them is a gap. */
 export const Spans = listOf(Schema.Struct({ from: Timestamp, until: Timestamp }), spansMax);
 
-/** Makes a backup the base backup of a database (docs/internals/storage/databases.md). */
+/** Makes a backup the base backup of a database (docs/internals/storage.md). */
 export const BackupDatabase = Schema.Struct({
   engine: Schema.Literals(["postgresql", "mariadb", "mysql"]),
   version: text(16),
@@ -119,7 +119,7 @@ export const lossConsentFields = { plannedVolumes: optional(listOf(AgreedVolume,
 export const machineVolumesMax = 17;
 export const Disks = listOf(VolumeId, machineVolumesMax);
 
-/** Makes a job one on all disks of a virtual machine (docs/internals/storage/machine-backups.md). */
+/** Makes a job one on all disks of a virtual machine (docs/internals/storage.md). */
 export const VmTask = Schema.Struct({
   /** WORKLOAD.SLOT. */
   instance: text(128),
@@ -157,7 +157,7 @@ export type Consistency = typeof Consistency.Type;
 /** Owner and octal mode of the top folder. */
 export const Root = matching(/^\d{1,10}:\d{1,10}:[0-7]{1,4}$/, "UID:GID:MODE");
 
-/** A set: the backups, or the restores, of all volumes of an application (docs/internals/storage/volume-backups.md#sets). */
+/** A set: the backups, or the restores, of all volumes of an application (docs/internals/storage.md). */
 export const SetId = hex(8, 8);
 
 export const SetLabel = Schema.Struct({
@@ -242,7 +242,7 @@ export const JobStorage = Schema.Struct({
   probesShared: optional(Schema.Boolean),
 });
 
-/** The volume whose backups a job makes or reads (docs/internals/storage/volume-backups.md#owners). */
+/** The volume whose backups a job makes or reads (docs/internals/storage.md). */
 export const Owner = Schema.Struct({
   /** "" for a workload of no application. */
   application: text(64),

@@ -1,5 +1,5 @@
 /**
- * Changes a database's password (docs/internals/workloads/secrets.md#passwords-of-databases), in this order:
+ * Changes a database's password (docs/internals/workloads.md), in this order:
  *
  * 1. One entry sets the secrets, staged so that nothing restarts, and orders the database's node. The new value is so never lost.
  * 2. The node gives the logins that value. It may do so twice, and it tries for as long as the server does not answer.

@@ -1,4 +1,4 @@
-/** A repository below the address of `[volume_backup]`. Its id is its name (docs/internals/storage/repositories.md). */
+/** A repository below the address of `[volume_backup]`. Its id is its name (docs/internals/storage.md). */
 import { supports } from "../../cluster/cluster/state.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { listOwnerNames, noApplication } from "../../workloads/names/application-names.ts";

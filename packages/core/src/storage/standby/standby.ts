@@ -1,4 +1,4 @@
-/** The noun `standby` (docs/internals/storage/standby.md). A backup leaves it out: a standby is made anew. */
+/** The noun `standby` (docs/internals/storage.md). A backup leaves it out: a standby is made anew. */
 import { agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject } from "../../kernel/command.ts";

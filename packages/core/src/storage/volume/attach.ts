@@ -1,5 +1,5 @@
 /**
- * The rules that attach a standalone volume to a machine, and detach it (docs/internals/storage/attachments.md). An attachment is what is
+ * The rules that attach a standalone volume to a machine, and detach it (docs/internals/storage.md). An attachment is what is
  * wanted; place.ts, or the instance's next auction, gives the disk to a placement.
  *
  * Invariant: at most one live placement has the disk. It loses it by its node's answer to the order to unplug, or by its own end.

@@ -1,5 +1,5 @@
 /**
- * Decides whether a standalone volume is created (docs/internals/storage/attachments.md). The volume counts for its tenant's quota at once,
+ * Decides whether a standalone volume is created (docs/internals/storage.md). The volume counts for its tenant's quota at once,
  * but has no node yet: place.ts gives it one, and has the data of its snapshot copied.
  *
  * The command is first completed with its defaults. Then the first of these steps that has an answer decides:

@@ -1,5 +1,5 @@
 /**
- * The rules of volumes (docs/internals/storage/volumes.md).
+ * The rules of volumes (docs/internals/storage.md).
  *
  * A volume's data is on its primary (`row.node`), and may be copied to one replica. A node that stops being either does not delete its
  * data, but sets it aside; these directories are the row's `leftovers`. To promote the replica is to make it the primary. After a

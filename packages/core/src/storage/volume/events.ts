@@ -1,4 +1,4 @@
-/** The events of volumes (docs/internals/storage/volumes.md). */
+/** The events of volumes (docs/internals/storage.md). */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";

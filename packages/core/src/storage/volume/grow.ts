@@ -1,4 +1,4 @@
-/** Growing a standalone volume, also under a running machine (docs/internals/storage/attachments.md). place.ts finds the room. */
+/** Growing a standalone volume, also under a running machine (docs/internals/storage.md). place.ts finds the room. */
 import { nothing, reject } from "../../kernel/command.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";

@@ -1,5 +1,5 @@
 /**
- * A standalone volume that is made from a snapshot of another (docs/internals/storage/attachments.md). It gets its room on the node of the
+ * A standalone volume that is made from a snapshot of another (docs/internals/storage.md). It gets its room on the node of the
  * snapshot first, and then a job of that volume copies the data.
  *
  * Invariant: nothing gets the volume before that job has ordered its swap, since a user would take it for an empty one.

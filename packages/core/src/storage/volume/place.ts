@@ -1,5 +1,5 @@
 /**
- * Decides the leader's next step for a standalone volume (docs/internals/storage/attachments.md). The first of these that applies is the step:
+ * Decides the leader's next step for a standalone volume (docs/internals/storage.md). The first of these that applies is the step:
  *
  * 1. A deleted volume is released, if it has no node that could delete it.
  * 2. A volume that has no node yet, but has asked for one, gets that node.

@@ -1,4 +1,4 @@
-/** When a replica is dropped or promoted without a person (docs/internals/storage/volumes.md). */
+/** When a replica is dropped or promoted without a person (docs/internals/storage.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";

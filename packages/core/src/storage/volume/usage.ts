@@ -1,4 +1,4 @@
-/** What volumes hold, as their nodes have last reported it (docs/internals/storage/volumes.md#usage). */
+/** What volumes hold, as their nodes have last reported it (docs/internals/storage.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";

@@ -1,4 +1,4 @@
-/** The noun `volume` (docs/internals/storage/volumes.md). */
+/** The noun `volume` (docs/internals/storage.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { volumeEvents } from "./events.ts";
 import { volumeBackup } from "./restore.ts";

@@ -1,6 +1,6 @@
 /**
  * The routes of artifacts. Those without `read`, `list` or `command` have a handler in the daemon, which stores the bytes. The steps of an
- * upload are in docs/internals/workloads/artifacts.md.
+ * upload are in docs/internals/workloads.md.
  */
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";

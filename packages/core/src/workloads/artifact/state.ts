@@ -1,4 +1,4 @@
-/** A file that the members hold outside the log (docs/internals/workloads/artifacts.md). */
+/** A file that the members hold outside the log (docs/internals/workloads.md). */
 import type { EventContext, Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Table, World } from "../../kernel/world.ts";

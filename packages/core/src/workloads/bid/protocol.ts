@@ -1,4 +1,4 @@
-/** The question `bid` and its answer. Plain code: agents load it. The rules are in docs/internals/workloads/workloads.md. */
+/** The question `bid` and its answer. Plain code: agents load it. The rules are in docs/internals/workloads.md. */
 
 export const bidTopic = "bid";
 /** The version of the question, and of the formula by which a node scores its room. The leader adds the load (load.ts). */

@@ -1,5 +1,5 @@
 /**
- * Decides when the size of a plain folder becomes a limit (docs/internals/storage/volumes.md#limits): when the volume is new, or when its size
+ * Decides when the size of a plain folder becomes a limit (docs/internals/storage.md): when the volume is new, or when its size
  * is raised. A volume from before that feature may hold more than its size, so nothing else makes it one.
  */
 import { agents } from "../../cluster/agent/state.ts";

@@ -1,4 +1,4 @@
-/** The websockets of docs/internals/cluster/streams.md, and their first frames. */
+/** The websockets of docs/internals/cluster.md, and their first frames. */
 import * as Schema from "effect/Schema";
 import { between, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";

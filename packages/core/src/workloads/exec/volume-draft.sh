@@ -1,4 +1,4 @@
-# Replaces a volume's content by a draft, in the steps of docs/internals/storage/volume-filling.md. The new content is "$draft/item".
+# Replaces a volume's content by a draft, in the steps of docs/internals/storage.md. The new content is "$draft/item".
 
 : "${draft?}" "${replacing?}" "${manifest?}"
 top() { find . -mindepth 1 -maxdepth 1 ! -name "$draft" ! -name "$replacing" ! -name "$manifest" "$@"; }

@@ -1,4 +1,4 @@
-/** What of their nodes the containers of an application may have, by its name (docs/internals/workloads/containers.md#host-access). */
+/** What of their nodes the containers of an application may have, by its name (docs/internals/workloads.md). */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { HostAccess } from "../spec/privileges.ts";

@@ -1,4 +1,4 @@
-/** What a member, an agent and a client say to each other in a search of logs (docs/internals/workloads/logs.md). Agents load this file. */
+/** What a member, an agent and a client say to each other in a search of logs (docs/internals/workloads.md). Agents load this file. */
 import type { LogLabels } from "./labels.ts";
 
 /** The question whether a node has a log of a `LogSelector`. The answer is true or false. */

@@ -1,5 +1,5 @@
 /**
- * What the names in a file's `uses` and `from` mean (docs/internals/delivery/scopes.md#what-a-name-means).
+ * What the names in a file's `uses` and `from` mean (docs/internals/delivery.md).
  *
  * A full name means that application's service, and else what it meant before, as after a rename. A short name means the first of:
  * 1. the application's own service or job;

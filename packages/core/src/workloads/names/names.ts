@@ -1,5 +1,5 @@
 /**
- * The names of services and jobs (docs/internals/delivery/scopes.md). Rows hold ids, such as `shop-db`. People write the name within an
+ * The names of services and jobs (docs/internals/delivery.md). Rows hold ids, such as `shop-db`. People write the name within an
  * application, `db`, or the full name, `shop/db`.
  */
 import { services } from "../../delivery/application/state.ts";

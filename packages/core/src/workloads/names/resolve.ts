@@ -1,5 +1,5 @@
 /**
- * What a name means outside an application: in a command, a hint or the dashboard (docs/internals/delivery/scopes.md#names-in-commands).
+ * What a name means outside an application: in a command, a hint or the dashboard (docs/internals/delivery.md).
  *
  * A word is a name with an optional ending: `db`, the release `db-r3`, the instance `db.0`, the deployment `db.3`, the volume `db.0.data`.
  * Only the name is looked up, and the ending is kept. The first of these steps that finds something gives the matches:

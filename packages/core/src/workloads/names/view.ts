@@ -1,4 +1,4 @@
-/** What agents learn of names, so that a resolver can answer by the application that asks (docs/internals/delivery/names.md). */
+/** What agents learn of names, so that a resolver can answer by the application that asks (docs/internals/delivery.md). */
 import type { ServiceRow } from "../../delivery/application/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";

@@ -1,4 +1,4 @@
-/** Gives an instance its MAC and IP address in the entry that first places it (docs/internals/workloads/virtual-machines.md#bridged-machines). */
+/** Gives an instance its MAC and IP address in the entry that first places it (docs/internals/workloads.md). */
 import type { DomainEvent } from "../../kernel/event.ts";
 import { ipText } from "../../kernel/ip.ts";
 import type { World } from "../../kernel/world.ts";

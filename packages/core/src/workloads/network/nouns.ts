@@ -1,4 +1,4 @@
-/** Bridged machines: docs/internals/workloads/virtual-machines.md#bridged-machines. */
+/** Bridged machines: docs/internals/workloads.md. */
 import { declaredBackup } from "../../kernel/declared-backup.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { networkRules } from "./decide.ts";

@@ -1,4 +1,4 @@
-/** The noun `pinned-image` (docs/internals/workloads/containers.md, "Pinned images"). */
+/** The noun `pinned-image` (docs/internals/workloads.md, "Pinned images"). */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing } from "../../kernel/command.ts";
 import type { Condition, Finding } from "../../kernel/condition.ts";

@@ -1,5 +1,5 @@
 /**
- * What a singleton does on a node that is cut off (docs/internals/fencing/leases.md). The choice is made once, with the placement. So node and
+ * What a singleton does on a node that is cut off (docs/internals/fencing.md). The choice is made once, with the placement. So node and
  * members cannot disagree on it, whatever changes while they are apart.
  */
 import { agents } from "../../cluster/agent/state.ts";

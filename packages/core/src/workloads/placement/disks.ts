@@ -1,5 +1,5 @@
 /**
- * The standalone volumes that are attached to machines (docs/internals/storage/attachments.md). To rules and agents each looks like one
+ * The standalone volumes that are attached to machines (docs/internals/storage.md). To rules and agents each looks like one
  * more plain disk of the template, so that it is reserved, claimed, fenced and migrated like the others.
  */
 import type { World } from "../../kernel/world.ts";

@@ -1,4 +1,4 @@
-/** Which workloads run only on nodes that can keep tenants apart (docs/internals/workloads/tenancy.md). */
+/** Which workloads run only on nodes that can keep tenants apart (docs/internals/workloads.md). */
 import type { World } from "../../kernel/world.ts";
 import type { Template } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";

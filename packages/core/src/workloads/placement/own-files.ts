@@ -1,6 +1,6 @@
 /**
  * Which placements hold an instance's own files: what its container has written outside volumes, or a machine's root disk that is no
- * volume (docs/internals/workloads/own-files.md).
+ * volume (docs/internals/workloads.md).
  *
  * A node keeps these files when a placement ends, until `PlacementFilesReleased`. So silence and a lost order discard nothing.
  */

@@ -1,4 +1,4 @@
-/** The noun `placement` (docs/internals/workloads/workloads.md). */
+/** The noun `placement` (docs/internals/workloads.md). */
 import { defineNoun } from "../../kernel/noun.ts";
 import { placementRules } from "./decide.ts";
 import { placementEvents } from "./events.ts";

@@ -1,5 +1,5 @@
 /**
- * Chooses the user id of a new placement's process (docs/internals/workloads/runtimes.md#users). An application's services and jobs have one
+ * Chooses the user id of a new placement's process (docs/internals/workloads.md). An application's services and jobs have one
  * id, and so has each workload outside an application. A reader of another's volume borrows that one's id. The first rule that fits decides:
  *
  * 1. A process that names a user, or gives a volume to `nobody`, gets no id.

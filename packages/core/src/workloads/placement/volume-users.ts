@@ -1,5 +1,5 @@
 /**
- * Who mounts an application's volume (docs/internals/storage/application-volumes.md). Every instance of each such workload is a *user* of
+ * Who mounts an application's volume (docs/internals/storage.md). Every instance of each such workload is a *user* of
  * the one volume, whether it writes or only reads.
  */
 import { services } from "../../delivery/application/state.ts";

@@ -1,5 +1,5 @@
 /**
- * Decides who is a member of a service's group, and which hook is due (docs/internals/workloads/peers.md).
+ * Decides who is a member of a service's group, and which hook is due (docs/internals/workloads.md).
  *
  * | membership | the instance |
  * |---|---|

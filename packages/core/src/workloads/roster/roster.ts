@@ -1,5 +1,5 @@
 /**
- * The noun `roster` (docs/internals/workloads/peers.md). The scheduler keeps it. No backup holds it: a lost roster is made again from the
+ * The noun `roster` (docs/internals/workloads.md). The scheduler keeps it. No backup holds it: a lost roster is made again from the
  * volumes.
  */
 import { defineNoun } from "../../kernel/noun.ts";

@@ -1,5 +1,5 @@
 /**
- * The world as somebody with a scope reads it (docs/internals/identity/access-scopes.md#reads). A table is one of three kinds:
+ * The world as somebody with a scope reads it (docs/internals/identity.md). A table is one of three kinds:
  *
  * 1. Its rows belong to applications, and only those of the scope are shown.
  * 2. It describes the nodes, on which the state of an instance depends, and is shown whole. The routes that list it are closed.

@@ -1,4 +1,4 @@
-/** What belongs to the applications of a scope (docs/internals/identity/access-scopes.md). Nothing of a tenant does, whatever its name. */
+/** What belongs to the applications of a scope (docs/internals/identity.md). Nothing of a tenant does, whatever its name. */
 import { services } from "../../delivery/application/state.ts";
 import { coversApplication, matchesPattern, type AccessScope } from "../../kernel/access-rights.ts";
 import { rightsTag } from "../../identity/scope/rights.ts";

@@ -1,4 +1,4 @@
-/** The rules of the cluster's secrets (docs/internals/workloads/secrets.md). */
+/** The rules of the cluster's secrets (docs/internals/workloads.md). */
 import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";

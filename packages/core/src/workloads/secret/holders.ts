@@ -1,5 +1,5 @@
 /**
- * Decides which volumes hold a secret, as a database holds its first password (docs/internals/workloads/secrets.md#secrets-and-data).
+ * Decides which volumes hold a secret, as a database holds its first password (docs/internals/workloads.md).
  *
  * The *holders* of a secret are workloads that write to a volume. The first rule that fits chooses them:
  *

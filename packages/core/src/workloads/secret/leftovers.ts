@@ -1,5 +1,5 @@
 /**
- * Decides when a value of a project is removed (docs/internals/workloads/secrets.md#values-of-a-project): once nothing runs with it, no
+ * Decides when a value of a project is removed (docs/internals/workloads.md): once nothing runs with it, no
  * rollback can return to it, and no data may need it. What an upgrade has sealed is a project's too. What somebody has set by hand stays.
  */
 import { services } from "../../delivery/application/state.ts";

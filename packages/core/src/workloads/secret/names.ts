@@ -1,4 +1,4 @@
-/** Names of secrets, and where each may go (docs/internals/workloads/secrets.md). A client can load this file alone. */
+/** Names of secrets, and where each may go (docs/internals/workloads.md). A client can load this file alone. */
 
 export const secretBytesMax = 64 * 1024;
 

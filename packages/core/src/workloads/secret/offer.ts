@@ -1,5 +1,5 @@
 /**
- * A deployment offers a secret the value that its project's files have (docs/internals/workloads/secrets.md#offers). The secret follows those
+ * A deployment offers a secret the value that its project's files have (docs/internals/workloads.md). The secret follows those
  * files only while it has the value that they had last, so an offer never replaces what somebody has set by hand. A value that has
  * come back with restored data stays until the files change, because they still have the password that the restore has taken back.
  */

@@ -1,5 +1,5 @@
 /**
- * A secret goes back with the data of the volumes that hold it (docs/internals/workloads/secrets.md#secrets-and-data). A restore and the
+ * A secret goes back with the data of the volumes that hold it (docs/internals/workloads.md). A restore and the
  * promotion of a replica both bring earlier data.
  */
 import { supports } from "../../cluster/cluster/state.ts";

@@ -1,5 +1,5 @@
 /**
- * A file writes names, and a stored template holds the ids that they were bound to (docs/internals/delivery/scopes.md). Where the two
+ * A file writes names, and a stored template holds the ids that they were bound to (docs/internals/delivery.md). Where the two
  * differ, the template's `bindings` say what was written. Agents load this file, so it imports no Schema.
  */
 import { serviceOfUsed } from "./roles.ts";

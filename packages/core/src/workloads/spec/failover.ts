@@ -1,4 +1,4 @@
-/** Which specs can have `failover` (docs/internals/fencing/failover.md). Agents load this file, so it imports nothing of Effect. */
+/** Which specs can have `failover` (docs/internals/fencing.md). Agents load this file, so it imports nothing of Effect. */
 import type { SpecFault } from "./fault.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 import { isReader } from "./storage.ts";

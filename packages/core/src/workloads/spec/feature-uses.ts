@@ -1,5 +1,5 @@
 /**
- * Which features of the newest level a spec uses, and the levels that follow (docs/internals/cluster/features.md). A key names its feature
+ * Which features of the newest level a spec uses, and the levels that follow (docs/internals/cluster.md). A key names its feature
  * where it is declared. This file adds what the key table cannot say: new values of existing keys, and the fields that no file sets.
  */
 import { isAgentFeature, levelFor, type Feature, type FeatureUse } from "../../kernel/features.ts";

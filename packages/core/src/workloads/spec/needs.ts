@@ -1,5 +1,5 @@
 /**
- * What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md).
+ * What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads.md).
  * Agents load this file, so it imports nothing of Effect, and therefore not the key table.
  */
 import { cloudMetadataNeed } from "./cloud-metadata.ts";

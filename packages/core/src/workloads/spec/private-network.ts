@@ -1,4 +1,4 @@
-/** What a spec asks of the private network (docs/internals/network/README.md). Agents load this file. */
+/** What a spec asks of the private network (docs/internals/network.md). Agents load this file. */
 import type { Fault } from "../../config/toml/file.ts";
 import { enginePortsMax, hasLargeRange } from "./fixed-ports.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";

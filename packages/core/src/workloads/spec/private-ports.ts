@@ -1,4 +1,4 @@
-/** Which ports take connections only from the cluster's nodes (docs/internals/workloads/private-ports.md). Agents load this file. */
+/** Which ports take connections only from the cluster's nodes (docs/internals/workloads.md). Agents load this file. */
 import type { Template } from "./spec.ts";
 
 /** The need of a workload whose node must filter for it. */

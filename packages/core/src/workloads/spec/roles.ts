@@ -1,6 +1,6 @@
 /**
  * A role is a further check of a service's instances, and a second address that leads to those that pass it
- * (docs/internals/delivery/names.md#roles). Agents load this file, so it imports no Schema.
+ * (docs/internals/delivery.md). Agents load this file, so it imports no Schema.
  */
 import type { Template } from "./spec.ts";
 

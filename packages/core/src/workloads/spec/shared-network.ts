@@ -1,6 +1,6 @@
 /**
  * A container with `network_of`, a *side container*, runs in the network namespace of its *owner*, which has `share_network`
- * (docs/internals/workloads/containers.md#shared-networks). Agents load this file.
+ * (docs/internals/workloads.md). Agents load this file.
  */
 import type { Fault } from "../../config/toml/file.ts";
 import type { Template } from "./spec.ts";

@@ -111,7 +111,7 @@ export const plainVolumesMax = 8;
 /** The disks of a QEMU machine of the type q35. The volume for its firmware's state comes on top. */
 export const machineDisksMax = 16;
 
-/** Aether's own names in the top folder of a container's volume (docs/internals/storage/volume-filling.md). */
+/** Aether's own names in the top folder of a container's volume (docs/internals/storage.md). */
 export const fillingNames = {
   draft: ".aether-draft",
   committed: ".aether-filled",

@@ -1,6 +1,6 @@
 /**
  * A template's *wording* is how it writes its variables, commands, headers and files: which parts stand in clear, and which are secrets.
- * Two wordings that give the same texts run the same instance (docs/internals/workloads/secrets.md#wording). Agents load this file, so it
+ * Two wordings that give the same texts run the same instance (docs/internals/workloads.md). Agents load this file, so it
  * imports nothing of Effect.
  */
 import { isSameJson } from "../../kernel/canonical-json.ts";

@@ -1,4 +1,4 @@
-/** The noun `successor` (docs/internals/workloads/successors.md). The scheduler chooses and releases successors. */
+/** The noun `successor` (docs/internals/workloads.md). The scheduler chooses and releases successors. */
 import { agents } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { nothing, reject } from "../../kernel/command.ts";

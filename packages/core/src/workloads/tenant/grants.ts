@@ -1,4 +1,4 @@
-/** Host names, ports and `stay` are granted by a tenant's policy, since the cluster has each only once (docs/internals/workloads/tenancy.md). */
+/** Host names, ports and `stay` are granted by a tenant's policy, since the cluster has each only once (docs/internals/workloads.md). */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";

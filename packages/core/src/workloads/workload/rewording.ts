@@ -1,6 +1,6 @@
 /**
  * Decides whether a file only words a running template differently, and changes a wording in place
- * (docs/internals/workloads/secrets.md#wording). The revision stays, and so do the instances.
+ * (docs/internals/workloads.md). The revision stays, and so do the instances.
  */
 import { agents, isKnownToLack } from "../../cluster/agent/state.ts";
 import { parseSecretReference } from "../../config/references.ts";

@@ -1,5 +1,5 @@
 /**
- * Plugging, unplugging and growing disks. Aether's rules keep a disk in one machine (docs/internals/storage/attachments.md).
+ * Plugging, unplugging and growing disks. Aether's rules keep a disk in one machine (docs/internals/storage.md).
  * Invariant: a detachment is never forced, and is reported only when Aether has seen the disk closed, or its machine ended or fenced.
  */
 import { ifFound, type Aether } from "../../aether/client.ts";

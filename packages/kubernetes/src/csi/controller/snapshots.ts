@@ -1,4 +1,4 @@
-/** Snapshots lie beside their volume. Each is taken and removed by a job on it (docs/internals/storage/volume-backups.md). */
+/** Snapshots lie beside their volume. Each is taken and removed by a job on it (docs/internals/storage.md). */
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask, Snapshot } from "@aether/core/internal/storage/job/shapes";
 import { ifFound, readPages, type Aether } from "../../aether/client.ts";

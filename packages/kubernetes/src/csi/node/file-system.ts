@@ -1,5 +1,5 @@
 /**
- * The ext4 on a disk (docs/internals/kubernetes/csi.md).
+ * The ext4 on a disk (docs/internals/kubernetes.md).
  * Invariant: a disk is formatted only after this process has read it and found it blank, or found the mark that says so. Any error while it
  * reads is an error of the call. No other program is asked, since its failure could pass for "no file system".
  */

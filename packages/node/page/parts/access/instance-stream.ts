@@ -1,4 +1,4 @@
-/** The page's end of a shell, a copy or a console in an instance (docs/internals/cluster/streams.md). */
+/** The page's end of a shell, a copy or a console in an instance (docs/internals/cluster.md). */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AccessRequest, ConsoleRequest } from "@aether/core/internal/workloads/exec/routes";
 import { openSocket, refusal } from "../../data/api.ts";

@@ -1,4 +1,4 @@
-/** The launcher's inputs for the component `rke2`, from the node's view and the cluster's secrets (docs/internals/bundles/rke2.md). */
+/** The launcher's inputs for the component `rke2`, from the node's view and the cluster's secrets (docs/internals/bundles.md). */
 import { rke2NodesInView, rke2SecretsOf } from "@aether/core/internal/bundles/rke2/view-key";
 import type { FetchSecrets } from "../workloads/resources/fetch-secrets.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Keeps the agent's session with one member alive: dials, greets, sends heartbeats, and goes to another member when they are not confirmed.
- * A round is one failed try of every address. See docs/internals/cluster/agents.md.
+ * A round is one failed try of every address. See docs/internals/cluster.md.
  */
 import {
   parseMemberFrame,

@@ -1,4 +1,4 @@
-/** Lets an installed system start the installer once, without a BMC or a medium: docs/internals/metal/installer.md. */
+/** Lets an installed system start the installer once, without a BMC or a medium: docs/internals/metal.md. */
 import { X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";

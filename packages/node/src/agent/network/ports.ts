@@ -1,4 +1,4 @@
-/** What the parts of a node's private network ask of each other. See docs/internals/network/README.md. */
+/** What the parts of a node's private network ask of each other. See docs/internals/network.md. */
 import type { ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { Group } from "@aether/core/internal/network/policy/groups";
 import type { NetworkLink, PeerStatus, RouterReport } from "@aether/core/internal/network/protocol/report";

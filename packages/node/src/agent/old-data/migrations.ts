@@ -1,5 +1,5 @@
 /**
- * Brings the data folder of any release to today's form, before the agent reads it (docs/internals/files.md#migrations).
+ * Brings the data folder of any release to today's form, before the agent reads it (docs/internals/files.md).
  * The version is written last, and every step may run again. So an agent that is killed at any point only repeats the steps.
  * A step only adds what the previous release reads too, because an upgrade may return to it.
  */

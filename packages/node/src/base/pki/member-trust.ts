@@ -1,5 +1,5 @@
 /**
- * Which CAs a member trusts and signs with, and the files that say so (docs/internals/identity/rotation.md).
+ * Which CAs a member trusts and signs with, and the files that say so (docs/internals/identity.md).
  * A rotation replaces the `previous` CA by the `next`, in the phases distributing, reissuing, switching and retiring. It ends as done or
  * aborted. For each phase, `phaseRoles` names the CA that a member `signs` with, the one whose certificate it `shows` as its own, and those
  * that it `trusts`. A CA's pin is a hash of its public key.

@@ -1,4 +1,4 @@
-/** All that an unclaimed management host answers: `POST /claim` (docs/internals/bundles/claim.md). One listener has one code. */
+/** All that an unclaimed management host answers: `POST /claim` (docs/internals/bundles.md). One listener has one code. */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";

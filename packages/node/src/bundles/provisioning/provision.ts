@@ -1,5 +1,5 @@
 /**
- * Provisions a host for the dashboard (docs/internals/bundles/provisioning.md). The member that has taken the request does the work,
+ * Provisions a host for the dashboard (docs/internals/bundles.md). The member that has taken the request does the work,
  * whether it leads or not, because the login must not leave its memory. So a new leader or a closed page changes nothing.
  */
 import { randomBytes } from "node:crypto";

@@ -1,5 +1,5 @@
 /**
- * Pushes a role to a host over ssh, and joins the host (docs/internals/bundles/claim.md#pushing-a-role). `aether node bootstrap` does this
+ * Pushes a role to a host over ssh, and joins the host (docs/internals/bundles.md). `aether node bootstrap` does this
  * with the operator's own ssh, and a member does it for the dashboard. All that can refuse comes before the host is changed.
  */
 import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index";

@@ -1,5 +1,5 @@
 /**
- * The rules of docs/internals/cluster/agents.md, between the real agent and the real hub.
+ * The rules of docs/internals/cluster.md, between the real agent and the real hub.
  * Heartbeats and leases are in lost-node-detector.test.ts.
  */
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";

@@ -1,5 +1,5 @@
 /**
- * The hub serves a member's agent sessions from that member's applied state. The rules are in docs/internals/cluster/agents.md.
+ * The hub serves a member's agent sessions from that member's applied state. The rules are in docs/internals/cluster.md.
  * `Views` and `Broadcast` send the state to the agents, and `Recorder` commits their receipts. `Relay` tells the leader once a tick who was
  * heard, and calls back when a heartbeat is confirmed. A tick lasts `relayMs`. `refuse` sends the reason and closes the link.
  */

@@ -1,5 +1,5 @@
 /**
- * What an agent below the floor is told (docs/internals/cluster/agents.md#outdated-agents). Nothing renders things for its release any
+ * What an agent below the floor is told (docs/internals/cluster.md). Nothing renders things for its release any
  * more. So it gets only those that every release reads alike. The others are refused by name, and it keeps what it had of them.
  */
 import { agentsInView } from "@aether/core/internal/cluster/agent/view-key";

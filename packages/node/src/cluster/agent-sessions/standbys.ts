@@ -1,4 +1,4 @@
-/** Agents that get no session, as without a leader, and wait here to be asked for streams (docs/internals/cluster/streams.md). */
+/** Agents that get no session, as without a leader, and wait here to be asked for streams (docs/internals/cluster.md). */
 import { on } from "node:events";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { WebSocket } from "ws";

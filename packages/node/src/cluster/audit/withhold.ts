@@ -1,6 +1,6 @@
 /**
  * The raw entries that viewers and audit sinks get. The chain's digests cover every byte, so an entry without its private values no longer
- * leads from the digest before it to the one after it. A member signs that step instead (docs/internals/sites/audit-sinks.md).
+ * leads from the digest before it to the one after it. A member signs that step instead (docs/internals/sites.md).
  */
 import { hideEntry } from "@aether/core/internal/api/viewer-filter";
 import type { EntryPayload } from "@aether/core/internal/kernel/event";

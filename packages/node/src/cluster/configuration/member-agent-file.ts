@@ -1,4 +1,4 @@
-/** What a member on a machine leaves in its state folder for the agent beside it: docs/internals/cluster/enrollment.md. Only the member writes. */
+/** What a member on a machine leaves in its state folder for the agent beside it: docs/internals/cluster.md. Only the member writes. */
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";

@@ -1,6 +1,6 @@
 /**
  * The join bundle: the configuration, certificate and secrets by which a new machine becomes a member
- * (docs/internals/cluster/enrollment.md).
+ * (docs/internals/cluster.md).
  * The provisioner, which is the bootstrap command or the leader, sends it. The machine checks it against its join file, which came in its
  * user data and says what it is to become.
  */

@@ -18,7 +18,7 @@ export interface JoinFile {
   readonly token: Redacted;
 }
 
-/** The unit of an old machine still names a file of version 1: docs/internals/cluster/enrollment.md, "Versions of the join file". */
+/** The unit of an old machine still names a file of version 1: docs/internals/cluster.md, "Versions of the join file". */
 export type JoinFileVersion = 1 | 2;
 
 const fields = {

@@ -1,5 +1,5 @@
 /**
- * Builds what a provisioner, which is the bootstrap command or the leader, needs for each new node (docs/internals/cluster/enrollment.md).
+ * Builds what a provisioner, which is the bootstrap command or the leader, needs for each new node (docs/internals/cluster.md).
  * First comes the machine to request from the provider. Its user data has the join file, which tells it what to become, and a token that is
  * derived from the cluster secret. Once a member's machine runs, it gets the join bundle: its configuration, certificate and secrets. The
  * "bundle" of `bundleUrl` is another thing: the archive with Aether's programs.

@@ -1,6 +1,6 @@
 /**
  * The listener on which a new machine waits for its provisioner, the bootstrap command or the leader that has made it
- * (docs/internals/cluster/enrollment.md).
+ * (docs/internals/cluster.md).
  * The provisioner posts `hello`, gets the machine's proof, and posts the join bundle (configuration, certificate and secrets) with its own
  * proof. A proof is an HMAC under the token in the machine's join file. Anybody may connect: only the proofs count. The bundle is on disk
  * before it is acknowledged; until then the machine is no node, and the provisioner may try again.

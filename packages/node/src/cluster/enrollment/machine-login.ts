@@ -1,5 +1,5 @@
 /**
- * Aether's ssh login on a cloud machine (docs/internals/cluster/enrollment.md).
+ * Aether's ssh login on a cloud machine (docs/internals/cluster.md).
  *
  * The machine admits certificates of the CAs that its node trusts, so the login follows a rotation of the cluster secret by itself.
  * The command knows the machine by the public host key in its labels, which it reads from the vendor.

@@ -1,5 +1,5 @@
 /**
- * The provisioner's side of an enrollment: dials a machine that it has made, and makes a node of it (docs/internals/cluster/enrollment.md).
+ * The provisioner's side of an enrollment: dials a machine that it has made, and makes a node of it (docs/internals/cluster.md).
  * Each side proves that it has the token in the machine's join file. The machine proves it first, and only then gets the join bundle with
  * its certificate and the cluster's secrets.
  */

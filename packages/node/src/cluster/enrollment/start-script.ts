@@ -1,5 +1,5 @@
 /**
- * The shell script and the systemd units that bring up aetherd on a new machine (docs/internals/cluster/enrollment.md).
+ * The shell script and the systemd units that bring up aetherd on a new machine (docs/internals/cluster.md).
  * The bundle is the archive with Node and aetherd. The join file tells a member's machine which node it is to become.
  */
 import { nodeLibraryScript } from "@aether/core/internal/config/package-script";

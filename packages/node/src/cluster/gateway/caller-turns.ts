@@ -1,6 +1,6 @@
 /**
  * Serves the commands of a member's callers in turn, so that one caller's burst delays nobody else. Each caller's commands begin in their
- * order. See docs/internals/cluster/event-store.md.
+ * order. See docs/internals/cluster.md.
  */
 import type { Clock, Role } from "@aether/raft/internal/types";
 

@@ -1,7 +1,7 @@
 /**
  * Before a restarted member takes part, others confirm its disk: nobody who could complete a quorum with it may know
  * that it once held more. One voice fewer than a quorum is enough, and costs no availability, because with fewer there
- * is no quorum to take part in. The rule and its limits: docs/internals/cluster/members.md.
+ * is no quorum to take part in. The rule and its limits: docs/internals/cluster.md.
  *
  * Invariant: a member neither votes nor acknowledges with a disk that is behind what its peers saw it hold. It could otherwise vote
  * twice in a term, or help to elect a leader that lacks a committed entry.

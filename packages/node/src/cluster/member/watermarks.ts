@@ -2,7 +2,7 @@
  * What is known of the members' disks. A member's watermark is the highest committed index that it has durably acknowledged, and the highest
  * term that it has durably been in. Both stay true for ever, because a member id is never given twice and committed entries are never
  * truncated. A member whose disk holds less than its watermark has been given an older copy of it, and may never vote under that id again.
- * The file and the failpoints call watermarks "floors". The rule and its limits are in docs/internals/cluster/members.md.
+ * The file and the failpoints call watermarks "floors". The rule and its limits are in docs/internals/cluster.md.
  */
 import * as Schema from "effect/Schema";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";

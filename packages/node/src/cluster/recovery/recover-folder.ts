@@ -1,6 +1,6 @@
 /**
  * `aether cluster recover`: after a quorum is lost for good, one member's data folder goes on as the only member of a new cluster
- * (docs/internals/cluster/recovery.md). The new parts are made in `<dataDir>/recovering/` from a copy of the old ones, and are moved into
+ * (docs/internals/cluster.md). The new parts are made in `<dataDir>/recovering/` from a copy of the old ones, and are moved into
  * place at the end, one by one, under the folder's lock. A run that is killed can be begun again, or finished if it had decided.
  *
  * Invariant: no part of the old member is deleted: each is renamed into a `retired-` folder. The decision is written before the first part

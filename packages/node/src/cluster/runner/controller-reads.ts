@@ -1,4 +1,4 @@
-/** The world of one controller, and the subscriptions that its reads have made (docs/internals/subscriptions.md). */
+/** The world of one controller, and the subscriptions that its reads have made (docs/internals/controllers.md). */
 import type { Subjects, Subscriptions } from "@aether/core/internal/kernel/controller";
 import type { Change } from "@aether/core/internal/kernel/subscriptions/change-feed";
 import { recordingWorld, type Recorder } from "@aether/core/internal/kernel/subscriptions/recording-world";

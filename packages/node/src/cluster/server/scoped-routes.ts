@@ -1,5 +1,5 @@
 /**
- * The routes that somebody with a scope may call, if their role allows it too (docs/internals/identity/access-scopes.md). Any other is refused.
+ * The routes that somebody with a scope may call, if their role allows it too (docs/internals/identity.md). Any other is refused.
  * A route with `read` or `list` gets a confined world, and a command passes the guard. A handler must call `worldFor` itself.
  */
 import { routeGroups } from "@aether/core/internal/api/routes";

@@ -1,4 +1,4 @@
-/** Keeps a websocket alive on a link so slow that pings wait behind data (docs/internals/cluster/members.md, "Slow links"). */
+/** Keeps a websocket alive on a link so slow that pings wait behind data (docs/internals/cluster.md, "Slow links"). */
 import { performance } from "node:perf_hooks";
 import type { Duplex } from "node:stream";
 import type { WebSocket } from "ws";

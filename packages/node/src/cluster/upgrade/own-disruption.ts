@@ -1,4 +1,4 @@
-/** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/maintenance/disruptions.md). */
+/** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/maintenance.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/internal/cluster/disruption/commands";
 import { budgetId, disruptionOf } from "@aether/core/internal/cluster/disruption/state";

@@ -1,6 +1,6 @@
 /**
  * Tracks whether the instances on silent nodes are still reachable. The leader pings the agents, and asks witnesses (agents that answered)
- * to connect to the instances of those that did not: docs/internals/delivery/names.md.
+ * to connect to the instances of those that did not: docs/internals/delivery.md.
  */
 import { workloadOf } from "@aether/core/internal/workloads/placement/state";
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";

@@ -1,5 +1,5 @@
 /**
- * The leader's controller that samples each service that scales once a second, and sets its total (docs/internals/delivery/scaling.md). The
+ * The leader's controller that samples each service that scales once a second, and sets its total (docs/internals/delivery.md). The
  * total is the number of instances that the service should have.
  */
 import { ScaleService } from "@aether/core/internal/delivery/application/commands";

@@ -1,6 +1,6 @@
 /**
  * One check of a blade chassis: reads every slot, brings its VLANs to the desired state, and records what it saw afterwards. A claim is a
- * VLAN that Aether has added or was about to add; only claimed VLANs are ever removed (docs/internals/fencing/chassis.md).
+ * VLAN that Aether has added or was about to add; only claimed VLANs are ever removed (docs/internals/fencing.md).
  *
  * A trunk is the list of tagged VLANs that one or more ports of a server carry. The manager is the chassis's management processor.
  */

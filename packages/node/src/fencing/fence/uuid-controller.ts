@@ -1,6 +1,6 @@
 /**
  * The leader's controller that reads each node's Redfish BMCs, and records those that do not name the host's system UUID. Otherwise only a
- * fence would find out that such a BMC proves nothing (docs/internals/fencing/fences.md).
+ * fence would find out that such a BMC proves nothing (docs/internals/fencing.md).
  */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { keyOf, deviceName, isComparedByUuid } from "@aether/core/internal/cluster/fence-levels/effective-levels";

@@ -1,4 +1,4 @@
-/** What the installer leaves for the agent, on the EFI system partition and in the system: docs/internals/metal/installer.md. */
+/** What the installer leaves for the agent, on the EFI system partition and in the system: docs/internals/metal.md. */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { MachineFile } from "@aether/core/internal/metal/install-protocol/calls";

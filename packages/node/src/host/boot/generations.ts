@@ -1,6 +1,6 @@
 /**
  * The paths and boot parameters that the initramfs of Aether's system and the agent share. A generation is one version of that system on
- * the machine's disk: docs/internals/maintenance/image-driver.md.
+ * the machine's disk: docs/internals/maintenance.md.
  */
 
 /** The generation that the installer wrote: the root partition itself. Any other is named by the start of its artifact's digest. */

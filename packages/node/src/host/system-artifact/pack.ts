@@ -1,4 +1,4 @@
-/** Makes the artifact of a system (docs/internals/metal/system-artifact.md). */
+/** Makes the artifact of a system (docs/internals/metal.md). */
 import { createHash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { open, rm, writeFile } from "node:fs/promises";

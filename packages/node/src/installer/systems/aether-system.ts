@@ -1,4 +1,4 @@
-/** The driver for Aether's own system: a tar of a manifest, a UKI and a packed ext4 image (docs/internals/metal/installer.md). */
+/** The driver for Aether's own system: a tar of a manifest, a UKI and a packed ext4 image (docs/internals/metal.md). */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";

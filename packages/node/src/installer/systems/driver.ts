@@ -1,4 +1,4 @@
-/** The interface between the installer and each kind of operating system that it installs the installer: docs/internals/metal/installer.md. */
+/** The interface between the installer and each kind of operating system that it installs the installer: docs/internals/metal.md. */
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Host } from "../../host/boot/host.ts";
 import type { FoundDisk } from "../../host/hardware/disks.ts";

@@ -1,5 +1,5 @@
 /**
- * What the leader does at the vendor for one host's certificate (docs/internals/delivery/cloud-certificates.md). The order keeps a site up:
+ * What the leader does at the vendor for one host's certificate (docs/internals/delivery.md). The order keeps a site up:
  *
  * 1. Read the certificate, or order or upload it. Its name follows from the row, so a repeat finds the same one.
  * 2. Attach it to the entrances' load balancers, but only once it is ready.

@@ -1,4 +1,4 @@
-/** Makes the calls to the vendor that the rows of cloud disks wait for (docs/internals/storage/cloud-disks.md). No call decides anything. */
+/** Makes the calls to the vendor that the rows of cloud disks wait for (docs/internals/storage.md). No call decides anything. */
 import type { Disks } from "@aether/cloud/internal/contract/disks";
 import { diskLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudError, Compute, InstanceId } from "@aether/cloud/internal/contract/provider";

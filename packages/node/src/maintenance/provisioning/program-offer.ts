@@ -1,4 +1,4 @@
-/** Where a machine that the leader makes fetches the program (docs/internals/cluster/enrollment.md). */
+/** Where a machine that the leader makes fetches the program (docs/internals/cluster.md). */
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { type ProgramOffer } from "@aether/core/internal/cluster/cloud-instance/events";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";

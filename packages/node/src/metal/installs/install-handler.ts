@@ -1,4 +1,4 @@
-/** Answers the calls of installers, on any member. It knows no sockets, so the simulator runs it too (docs/internals/metal/machines.md). */
+/** Answers the calls of installers, on any member. It knows no sockets, so the simulator runs it too (docs/internals/metal.md). */
 import { createHmac, hash } from "node:crypto";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";

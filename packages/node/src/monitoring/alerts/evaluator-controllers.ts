@@ -1,4 +1,4 @@
-/** Runs the evaluator of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring/alerts.md). */
+/** Runs the evaluator of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring.md). */
 import { AlertEvaluator } from "@aether/core/internal/monitoring/alert-evaluation/evaluator";
 import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
 import { collectConditions } from "@aether/core/internal/monitoring/alert-rule/rules";

@@ -1,4 +1,4 @@
-/** The leader's controller of receivers: it orders messages, sends them, and records how that went (docs/internals/monitoring/alerts.md). */
+/** The leader's controller of receivers: it orders messages, sends them, and records how that went (docs/internals/monitoring.md). */
 import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import { changedIds } from "@aether/core/internal/kernel/controller";
 import { receivers } from "@aether/core/internal/monitoring/receiver/state";

@@ -1,5 +1,5 @@
 /**
- * Makes links, turns them into sessions, and tells whose token a request carries (docs/internals/monitoring/dashboard.md). A link has a
+ * Makes links, turns them into sessions, and tells whose token a request carries (docs/internals/monitoring.md). A link has a
  * one-time code. Signing in with it turns the same row into a session, with a new secret for the browser's token.
  */
 import { hash, randomBytes } from "node:crypto";

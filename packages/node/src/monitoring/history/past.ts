@@ -1,6 +1,6 @@
 /**
  * Rebuilds the world at a past index from a base (a saved copy of all rows, see bases.ts) and the log's entries after it
- * (docs/internals/monitoring/dashboard.md).
+ * (docs/internals/monitoring.md).
  *
  * A moment is an index of the log with its time. Long work goes through `readTurns`, which shares the event loop with the member's other
  * work.

@@ -1,5 +1,5 @@
 /**
- * The measures of all nodes for a few steps of time, in memory and as a file (docs/internals/monitoring/telemetry.md). A code is one measure
+ * The measures of all nodes for a few steps of time, in memory and as a file (docs/internals/monitoring.md). A code is one measure
  * as a 16-bit number (see history.ts). A row is one node's codes for all steps. The file groups rows into buckets by a hash of the node's
  * name, so that one node can be read without the rest.
  */

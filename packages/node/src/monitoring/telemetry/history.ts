@@ -1,5 +1,5 @@
 /**
- * A member's history of all nodes' measures: two hours at 10 s, and two weeks at 5 min (docs/internals/monitoring/telemetry.md). Each
+ * A member's history of all nodes' measures: two hours at 10 s, and two weeks at 5 min (docs/internals/monitoring.md). Each
  * resolution is a ring of blocks, and a block has the measures of all nodes for a few steps of time. The newest block is open: it is in
  * memory, and takes the samples.
  */

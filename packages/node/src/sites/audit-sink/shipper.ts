@@ -1,4 +1,4 @@
-/** The leader sends the log to each sink, and records how far it has got (docs/internals/sites/audit-sinks.md). */
+/** The leader sends the log to each sink, and records how far it has got (docs/internals/sites.md). */
 import { CheckpointRecorded } from "@aether/core/internal/cluster/cluster/events";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { ReportAuditSink, SkipAuditEntries } from "@aether/core/internal/sites/audit-sink/commands";

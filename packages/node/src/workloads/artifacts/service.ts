@@ -1,4 +1,4 @@
-/** A member's copies of artifacts, and its requests to the other members (docs/internals/workloads/artifacts.md). */
+/** A member's copies of artifacts, and its requests to the other members (docs/internals/workloads.md). */
 import { setMaxListeners } from "node:events";
 import { request, type Agent } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,4 @@
-/** Sends agents the blocks of a system that they lack (docs/internals/metal/system-artifact.md). */
+/** Sends agents the blocks of a system that they lack (docs/internals/metal.md). */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";

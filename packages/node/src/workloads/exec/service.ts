@@ -1,4 +1,4 @@
-/** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/cluster/streams.md). */
+/** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/cluster.md). */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";

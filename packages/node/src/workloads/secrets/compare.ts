@@ -1,4 +1,4 @@
-/** Opens secrets for the rule that compares two wordings of a template (docs/internals/workloads/secrets.md#wording). */
+/** Opens secrets for the rule that compares two wordings of a template (docs/internals/workloads.md). */
 import { extractField } from "@aether/cloud/internal/secrets/secret-field";
 import type { DecideContext, Unseal } from "@aether/core/internal/kernel/command";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";

@@ -1,4 +1,4 @@
-/** Seals and opens the cluster's secrets. The format is in docs/internals/workloads/secrets.md, and stored values depend on it. */
+/** Seals and opens the cluster's secrets. The format is in docs/internals/workloads.md, and stored values depend on it. */
 import { createCipheriv, createDecipheriv, createHmac, createPrivateKey, hkdfSync } from "node:crypto";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 

@@ -1,4 +1,4 @@
-/** Gives agents the secrets that they are granted: one question, and one frame for each reference (docs/internals/workloads/secrets.md). */
+/** Gives agents the secrets that they are granted: one question, and one frame for each reference (docs/internals/workloads.md). */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { parseSecretReference, type SecretReference } from "@aether/core/internal/config/references";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";

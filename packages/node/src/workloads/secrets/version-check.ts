@@ -1,4 +1,4 @@
-/** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/workloads/secrets.md). */
+/** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/workloads.md). */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, skipSweepsFor, type Wakeup } from "@aether/core/internal/kernel/controller";

@@ -16,7 +16,7 @@ export function oldDisk(): Disaster {
   const copyOf = (node: TestNode): string => `${node.dataDir}-copy`;
   return {
     name: "old-disk",
-    // If the leader failed at the same moment, no member might know what this one had acknowledged (docs/internals/cluster/members.md).
+    // If the leader failed at the same moment, no member might know what this one had acknowledged (docs/internals/cluster.md).
     alone: true,
     begin: async (cluster, stream) => {
       struck = cluster.take(stream);

@@ -1,4 +1,4 @@
-/** What must hold between the log, the two ends' disks and their bonds (docs/internals/testing/simulator.md#profiles). */
+/** What must hold between the log, the two ends' disks and their bonds (docs/internals/testing/simulator.md). */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";

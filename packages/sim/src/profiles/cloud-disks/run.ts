@@ -1,5 +1,5 @@
 /**
- * One seeded run of cloud disks (docs/internals/testing/simulator.md#cloud-disks). The scheduler, the disks' controllers and the rules of
+ * One seeded run of cloud disks (docs/internals/testing/simulator.md). The scheduler, the disks' controllers and the rules of
  * fences are the product's. The log is one world in memory, whose leader loses its controllers and its open calls at each change.
  */
 import { agents } from "@aether/core/internal/cluster/agent/state";

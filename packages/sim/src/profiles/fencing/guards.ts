@@ -1,4 +1,4 @@
-/** The guards of docs/internals/fencing/fences.md, written a second time as scans of the committed rows. */
+/** The guards of fences, written a second time as scans of the committed rows. */
 import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import type { Hold } from "@aether/core/internal/fencing/fence/events";

@@ -1,4 +1,4 @@
-/** What must hold of addresses, views and packets under faults (docs/internals/testing/simulator.md#profiles). */
+/** What must hold of addresses, views and packets under faults (docs/internals/testing/simulator.md). */
 import { agentLifecycle, agents } from "@aether/core/internal/cluster/agent/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { networkAddresses } from "@aether/core/internal/network/address/state";

@@ -1,4 +1,4 @@
-/** All stories side by side on one cluster, each under its own load. See docs/internals/delivery/deployments.md#the-deploy-trial. */
+/** All stories side by side on one cluster, each under its own load. See docs/internals/delivery.md. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser } from "playwright-core";
 import { visit } from "./browser.ts";

@@ -1,4 +1,4 @@
-/** The cloud journey as a test, at vendors' fakes with real machines. See docs/internals/testing/cloud-lab.md. */
+/** The cloud journey as a test, at vendors' fakes with real machines. See docs/internals/testing/faults.md. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-# The init script in the initramfs of Aether's system, for busybox's shell: docs/internals/maintenance/image-driver.md. A generation is one
+# The init script in the initramfs of Aether's system, for busybox's shell: docs/internals/maintenance.md. A generation is one
 # version of the system. The installed one is the root partition itself. A later one is a folder on that partition, with a read-only image
 # under a writable overlay. Shared folders are those that all generations take from the partition. In the script, $disk is the mounted
 # partition, $generation that folder, $new the future root, and $seconds the trial's length, 0 for none.

@@ -1,4 +1,4 @@
-/** A hosts lab with clouds in it, and with the little of the internet that their machines need. See docs/internals/testing/cloud-lab.md. */
+/** A hosts lab with clouds in it, and with the little of the internet that their machines need. See docs/internals/testing/faults.md. */
 import { spawnSync } from "node:child_process";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { HostsLab, labObstacle } from "../lab.ts";

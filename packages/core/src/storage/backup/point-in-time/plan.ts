@@ -1,5 +1,5 @@
 /**
- * Decides what each volume holds after a restore to a time (docs/internals/storage/databases.md#a-restore-to-a-time).
+ * Decides what each volume holds after a restore to a time (docs/internals/storage.md).
  *
  * A database returns to that time by a base backup and its log. If the log of any database lacks the time, nothing is replayed.
  * Every other volume must have all files that the rows of that time name, so it gets the first of its own data since then:

@@ -1,6 +1,6 @@
 /**
  * Which repositories below the cluster's address a job may open. Its node gets the keys of these, and no others
- * (docs/internals/storage/repositories.md#who-gets-which-key).
+ * (docs/internals/storage.md).
  *
  * | the job              | opens                                                                                   |
  * |----------------------|-----------------------------------------------------------------------------------------|

@@ -1,4 +1,4 @@
-/** The noun `backup-repository` (docs/internals/storage/repositories.md). */
+/** The noun `backup-repository` (docs/internals/storage.md). */
 import { reviewEach } from "../../../kernel/controller.ts";
 import { decoded } from "../../../kernel/declared-backup.ts";
 import { defineCommand } from "../../../kernel/define.ts";

@@ -1,5 +1,5 @@
 /**
- * Takes the jobs of a set through their steps together (docs/internals/storage/volume-backups.md#sets). One entry lets all of them pass a step.
+ * Takes the jobs of a set through their steps together (docs/internals/storage.md). One entry lets all of them pass a step.
  *
  * | set     | step       | passed when                          | then                                                 |
  * |---------|------------|--------------------------------------|------------------------------------------------------|

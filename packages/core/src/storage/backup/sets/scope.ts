@@ -1,6 +1,6 @@
 /**
  * The volumes that a set of an application, or of one of its services, consists of, and the sets that their catalogs know
- * (docs/internals/storage/volume-backups.md#sets). A set is no row: it is the backups that carry its id.
+ * (docs/internals/storage.md). A set is no row: it is the backups that carry its id.
  */
 import { agentLifecycle, agents } from "../../../cluster/agent/state.ts";
 import { services, type Service } from "../../../delivery/application/state.ts";

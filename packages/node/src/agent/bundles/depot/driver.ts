@@ -1,5 +1,5 @@
 /**
- * The driver `bundle`: a rollout's steps as runs of the launcher (docs/internals/bundles/depot.md). The launcher commits a bundle once
+ * The driver `bundle`: a rollout's steps as runs of the launcher (docs/internals/bundles.md). The launcher commits a bundle once
  * it has verified it. What makes that a trial is trial.json, which names the confirmed bundle until the cluster confirms the new one.
  */
 import { rm } from "node:fs/promises";

@@ -1,5 +1,5 @@
 /**
- * Makes a bare host its role, and from then on reports what it has and its drift (docs/internals/bundles/depot.md). It installs only on a
+ * Makes a bare host its role, and from then on reports what it has and its drift (docs/internals/bundles.md). It installs only on a
  * host that has no role bundle: every later change is a rollout's.
  */
 import { randomBytes } from "node:crypto";

@@ -1,4 +1,4 @@
-/** Removes a role from the host when the cluster orders it, and tries again after a failure (docs/internals/bundles/depot.md#removal). */
+/** Removes a role from the host when the cluster orders it, and tries again after a failure (docs/internals/bundles.md). */
 import type { RemovalReceipt, RemovalReport } from "@aether/core/internal/bundles/role-removal/events";
 import { removalsInView, type RemovalOrder } from "@aether/core/internal/bundles/role-removal/view-key";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";

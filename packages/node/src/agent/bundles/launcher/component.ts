@@ -1,5 +1,5 @@
 /**
- * What the launcher asks of each kind of component (docs/internals/bundles/launcher.md). A component reads the host, and of earlier runs
+ * What the launcher asks of each kind of component (docs/internals/bundles.md). A component reads the host, and of earlier runs
  * only what the host had before them, so one function serves the plan, the check for drift, the resumption after a power cut and the verification:
  * a component is installed when `plan` returns no step.
  */

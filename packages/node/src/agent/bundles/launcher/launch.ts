@@ -1,4 +1,4 @@
-/** One run of the launcher: admit, preflight, stage, plan, apply, verify, and commit or undo (docs/internals/bundles/launcher.md). */
+/** One run of the launcher: admit, preflight, stage, plan, apply, verify, and commit or undo (docs/internals/bundles.md). */
 import { existsSync } from "node:fs";
 import { chmod } from "node:fs/promises";
 import type { BundleFile, ComponentKind } from "@aether/core/internal/bundles/format/role-index";

@@ -1,5 +1,5 @@
 /**
- * Takes a role off its host (docs/internals/bundles/launcher.md#removal). Each kind of component has a remover, which is planned, journaled
+ * Takes a role off its host (docs/internals/bundles.md). Each kind of component has a remover, which is planned, journaled
  * and verified as a planner is. The order is that of the installation, reversed, so that a service stops before what it needs goes.
  * But sudo and ssh come first: their guard may refuse, and then no service has been stopped in vain.
  */

@@ -1,4 +1,4 @@
-/** What the launcher keeps on a host between runs (docs/internals/bundles/launcher.md). */
+/** What the launcher keeps on a host between runs (docs/internals/bundles.md). */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { open, rm } from "node:fs/promises";

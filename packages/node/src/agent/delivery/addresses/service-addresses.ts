@@ -1,4 +1,4 @@
-/** The lasting addresses of the services that a node's tasks use: docs/internals/delivery/names.md. Its code is loaded with the first such task. */
+/** The lasting addresses of the services that a node's tasks use: docs/internals/delivery.md. Its code is loaded with the first such task. */
 import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";

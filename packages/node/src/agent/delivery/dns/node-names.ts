@@ -1,6 +1,6 @@
 /**
  * Gives a node's tasks what they need to find services: a DNS resolver, and for each service in their `uses` the variables and the lasting
- * address. A task is a placement as this node runs it. See docs/internals/delivery/names.md.
+ * address. A task is a placement as this node runs it. See docs/internals/delivery.md.
  */
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";

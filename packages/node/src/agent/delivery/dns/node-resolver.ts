@@ -1,4 +1,4 @@
-/** The node's DNS resolver: the addresses at which it listens, and which tenant and application ask at each. See docs/internals/delivery/names.md. */
+/** The node's DNS resolver: the addresses at which it listens, and which tenant and application ask at each. See docs/internals/delivery.md. */
 import { mkdirSync, rmSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";
 import { join } from "node:path";

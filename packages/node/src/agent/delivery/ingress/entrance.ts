@@ -1,6 +1,6 @@
 /**
  * Makes the node's proxy follow the agent's view, and reports what the proxy has done. The proxy gets a table: its settings, the
- * certificates, and each service's routing (routes, sides and instances). The rules are in docs/internals/delivery/routing.md.
+ * certificates, and each service's routing (routes, sides and instances). The rules are in docs/internals/delivery.md.
  */
 import { isDeepStrictEqual } from "node:util";
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";

@@ -1,6 +1,6 @@
 /**
  * The deadman's process and its folder in memory. The path follows from the agent's data folder, so a restarted agent finds it again.
- * The deadman is a shell script (deadman.sh). The agent and the script talk through files, which docs/internals/fencing/leases.md lists. The
+ * The deadman is a shell script (deadman.sh). The agent and the script talk through files, which docs/internals/fencing.md lists. The
  * main ones are `lease`, with the end of the lease; `pid`; and `ready`, in which the deadman names itself while it takes new runs.
  */
 import { spawn } from "node:child_process";

@@ -1,4 +1,4 @@
-# The deadman ends a node's singletons when its lease runs out, and feeds the watchdog: docs/internals/fencing/leases.md. It runs in its
+# The deadman ends a node's singletons when its lease runs out, and feeds the watchdog: docs/internals/fencing.md. It runs in its
 # folder, with the watchdog as $1 and its own cgroup as $2; both may be empty. It exits when nothing covered runs and either the lease is
 # over or it has had SIGTERM. Times are milliseconds since the boot.
 #

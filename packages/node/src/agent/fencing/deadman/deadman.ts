@@ -1,6 +1,6 @@
 /**
  * The agent's side of the deadman: it passes leases on, and keeps a deadman running while there are singletons. See
- * docs/internals/fencing/leases.md.
+ * docs/internals/fencing.md.
  * A cover is a file that tells the deadman how to end one run of a singleton. The watchdog is a device that resets the machine unless the
  * deadman keeps feeding it.
  * Invariant: a singleton that needs the lease starts only under a cover, and at most `stopMs` after the lease's end it is dead or the

@@ -1,4 +1,4 @@
-/** Gives the deadman's shell scripts their values. Their files and rules are in docs/internals/fencing/leases.md. */
+/** Gives the deadman's shell scripts their values. Their files and rules are in docs/internals/fencing.md. */
 import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";

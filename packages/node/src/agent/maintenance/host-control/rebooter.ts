@@ -1,4 +1,4 @@
-/** The agent's side of `aether node reboot` (docs/internals/maintenance/reboots.md). */
+/** The agent's side of `aether node reboot` (docs/internals/maintenance.md). */
 import type { RebootReport } from "@aether/core/internal/maintenance/reboot/commands";
 import { rebootsInView } from "@aether/core/internal/maintenance/reboot/view-key";
 import type { Orders } from "../../ports.ts";

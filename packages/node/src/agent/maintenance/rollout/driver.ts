@@ -1,5 +1,5 @@
 /**
- * What a kind of operating system does for a rollout (docs/internals/maintenance/system-drivers.md). The order of the calls, the note of
+ * What a kind of operating system does for a rollout (docs/internals/maintenance.md). The order of the calls, the note of
  * the trial, the reboot, the timer and the health gate are the same for all drivers: see steps.ts.
  *
  * Every method may be cut by a power loss and called again. One that cannot do its work rejects with a message for people. Only

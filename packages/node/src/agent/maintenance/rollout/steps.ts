@@ -1,5 +1,5 @@
 /**
- * The steps of a rollout on the node, for any driver (docs/internals/maintenance/system-drivers.md). The leader orders them one by one:
+ * The steps of a rollout on the node, for any driver (docs/internals/maintenance.md). The leader orders them one by one:
  * `check`, `stage`, `trial` (start the new system), `gate` (wait until it is healthy) and `confirm`, or `revert` after a failure.
  * `reboot` completes a trial that began without a drain.
  * Each step may be cut anywhere and given again, to the old system or to the new one. So each reads the note, a file in which the trial's

@@ -1,7 +1,7 @@
 /**
  * Puts the two parts of a system on this machine: its root image and its boot file (a unified kernel image). The manifest names the digest
  * of an index, which has the SHA-256 of each block. Blocks are taken from local files where possible, and only the missing ones are fetched.
- * See docs/internals/metal/system-artifact.md.
+ * See docs/internals/metal.md.
  */
 import { constants, existsSync } from "node:fs";
 import { mkdir, open, rename } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** The agent's side of an operation of the kind `agent-upgrade` (docs/internals/cluster/upgrades.md). */
+/** The agent's side of an operation of the kind `agent-upgrade` (docs/internals/cluster.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";

@@ -1,4 +1,4 @@
-/** Keeps one log sink supplied, one batch at a time (docs/internals/monitoring/log-sinks.md). */
+/** Keeps one log sink supplied, one batch at a time (docs/internals/monitoring.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LogSinkReport } from "@aether/core/internal/cluster/agent/events";
 import type { LogSinkRow } from "@aether/core/internal/monitoring/log-sink/state";

@@ -1,4 +1,4 @@
-/** Moves a guest's private address and its open connections along in a live migration (docs/internals/network/README.md#live-migration). */
+/** Moves a guest's private address and its open connections along in a live migration (docs/internals/network.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { groups, isNodeGroup, watchedGroups } from "@aether/core/internal/network/policy/groups";
 import { networkAddressesInView, networkNodesInView } from "@aether/core/internal/network/protocol/view-key";

@@ -1,4 +1,4 @@
-/** Chooses how each task is joined to the node's router, and joins it (docs/internals/network/README.md#links). */
+/** Chooses how each task is joined to the node's router, and joins it (docs/internals/network.md). */
 import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkLink } from "@aether/core/internal/network/protocol/report";

@@ -1,5 +1,5 @@
 /**
- * One end of a flip, in a process that outlives the agent (docs/internals/sites/bond-flip.md).
+ * One end of a flip, in a process that outlives the agent (docs/internals/sites.md).
  *
  * Invariant: the flip stands if and only if the coordinator's note says `flipped`. The coordinator writes that only after the cluster has
  * confirmed, and otherwise goes back: by its timer, and at any restart. A participant that has verified can no longer decide alone. It goes

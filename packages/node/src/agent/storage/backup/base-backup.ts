@@ -1,5 +1,5 @@
 /**
- * Stores a database's base backup as a backup in two parts (docs/internals/storage/databases.md#a-base-backup). The first part is the live
+ * Stores a database's base backup as a backup in two parts (docs/internals/storage.md). The first part is the live
  * files, or the engine's stream. The second has the overlay, which is what the engine adds when it ends the backup, and the changes of the
  * volume's files outside the data folder.
  */

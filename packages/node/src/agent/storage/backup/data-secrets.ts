@@ -1,5 +1,5 @@
 /**
- * Puts a volume's secrets into its backup, and takes them out again (docs/internals/workloads/secrets.md#secrets-and-data).
+ * Puts a volume's secrets into its backup, and takes them out again (docs/internals/workloads.md).
  *
  * They are one tag, so they live exactly as long as the backup. restic encrypts tags, but every user of the node can read its arguments. So the
  * tag is encrypted too, under the repository's master key: a new cluster can read that key, and a new password does not change it.

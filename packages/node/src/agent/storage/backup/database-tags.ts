@@ -1,4 +1,4 @@
-/** The tags that make a backup the base backup of a database (docs/internals/storage/databases.md#in-the-repository). */
+/** The tags that make a backup the base backup of a database (docs/internals/storage.md). */
 import { engineNames } from "@aether/core/internal/storage/database/kinds";
 import { pieceIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { BackupDatabase } from "@aether/core/internal/storage/job/shapes";

@@ -1,6 +1,6 @@
 /**
  * Carries out one job on a volume, such as a snapshot, a backup or a restore, and records on disk what the next agent must know of it
- * (docs/internals/storage/volume-backups.md). The writer is the task that has the volume, if there is one.
+ * (docs/internals/storage.md). The writer is the task that has the volume, if there is one.
  */
 import { EventEmitter, once } from "node:events";
 import { mkdir } from "node:fs/promises";

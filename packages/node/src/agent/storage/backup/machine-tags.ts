@@ -1,4 +1,4 @@
-/** Which volumes a snapshot of restic is a backup of. That of a whole machine counts for each disk (docs/internals/storage/machine-backups.md). */
+/** Which volumes a snapshot of restic is a backup of. That of a whole machine counts for each disk (docs/internals/storage.md). */
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import { hostOf } from "./job.ts";
 import type { Stored } from "./restic-output.ts";

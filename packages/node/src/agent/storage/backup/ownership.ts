@@ -1,5 +1,5 @@
 /**
- * Which of a repository's backups are a volume's own (docs/internals/storage/volume-backups.md#owners). The first rule that fits decides:
+ * Which of a repository's backups are a volume's own (docs/internals/storage.md). The first rule that fits decides:
  *
  * 1. A backup with the volume's full name is its own, under whatever id, unless a volume that was renamed since has made it.
  *    A former full name counts until its rename, because another application may have had that name afterwards.

@@ -1,6 +1,6 @@
 /**
  * A restore that leaves backups behind notes that in the repository, because a cluster that is rebuilt before the next backup knows nothing
- * else of it (docs/internals/storage/volume-backups.md#the-timeline). A note is a tiny snapshot of restic. For each volume it names the
+ * else of it (docs/internals/storage.md). A note is a tiny snapshot of restic. For each volume it names the
  * last backup and the one that is the newest in its place, so it stops counting as soon as another backup is the last.
  */
 import { isAllDisks } from "@aether/core/internal/storage/job/limits";

@@ -1,5 +1,5 @@
 /**
- * A backup in passes is two of restic's snapshots with the same tag `capture` (docs/internals/storage/capture.md#in-the-repository).
+ * A backup in passes is two of restic's snapshots with the same tag `capture` (docs/internals/storage.md).
  * The first part is the live files, under the volume's host. The second has the changes up to the pause, and is stored last. So a first part
  * alone is no backup.
  */

@@ -1,4 +1,4 @@
-/** Stores files or a disk as one of restic's snapshots. What the tags mean is in docs/internals/storage/volume-backups.md. */
+/** Stores files or a disk as one of restic's snapshots. What the tags mean is in docs/internals/storage.md. */
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { literalPattern } from "../capture/tree.ts";

@@ -1,4 +1,4 @@
-/** Jobs on all disks of a virtual machine: snapshot, revert and clone (docs/internals/storage/machine-backups.md). */
+/** Jobs on all disks of a virtual machine: snapshot, revert and clone (docs/internals/storage.md). */
 import { join } from "node:path";
 import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";

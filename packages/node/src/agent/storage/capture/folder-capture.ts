@@ -1,5 +1,5 @@
 /**
- * Captures a folder at one moment, with a pause that grows with what has changed (docs/internals/storage/capture.md). The caller:
+ * Captures a folder at one moment, with a pause that grows with what has changed (docs/internals/storage.md). The caller:
  *
  * 1. calls `begin`, and then reads the live folder in any way. That is the first pass;
  * 2. calls `catchUp`, which copies aside what has changed since, while the workload runs;

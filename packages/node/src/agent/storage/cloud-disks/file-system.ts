@@ -14,7 +14,7 @@ import { hasShutDown } from "../drivers/xfs-file.ts";
 
 const holdersScript = embed(import.meta.url, "./holders.sh");
 const holdersShownMax = 5;
-/** The folders that hold only notes (docs/internals/storage/volumes.md#files). Some outlive their volume. */
+/** The folders that hold only notes (docs/internals/storage.md). Some outlive their volume. */
 const notesPattern = /@(?:epoch|owner-[^@]+|migration-[^@]+)$/;
 
 export const isMounted = (point: string): boolean => findMountPoint(point) === point;

@@ -1,5 +1,5 @@
 /**
- * The databases in the node's volumes (docs/internals/storage/databases.md). It searches each volume of a running task for a data folder: often
+ * The databases in the node's volumes (docs/internals/storage.md). It searches each volume of a running task for a data folder: often
  * after a start, when an image makes its database, and then ever more rarely. Engines are loaded only for a volume that has one.
  */
 import { setTimeout as sleep } from "node:timers/promises";

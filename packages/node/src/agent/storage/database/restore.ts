@@ -1,4 +1,4 @@
-/** Fills the stage of a restore from a base backup, and replays the log on it (docs/internals/storage/databases.md#a-restore). */
+/** Fills the stage of a restore from a base backup, and replays the log on it (docs/internals/storage.md). */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";

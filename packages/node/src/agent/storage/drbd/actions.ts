@@ -1,5 +1,5 @@
 /**
- * What a node does to its device, given the volume's order (docs/internals/storage/drbd.md).
+ * What a node does to its device, given the volume's order (docs/internals/storage.md).
  *
  * Invariants:
  * - The primary writes without a peer only by an order that awaits none.

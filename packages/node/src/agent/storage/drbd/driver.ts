@@ -1,4 +1,4 @@
-/** The disk driver `drbd` (docs/internals/storage/drbd.md). Snapshots are those of the logical volume below DRBD, on one node. */
+/** The disk driver `drbd` (docs/internals/storage.md). Snapshots are those of the logical volume below DRBD, on one node. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { resourcePrefix } from "@aether/core/internal/storage/drbd/order";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";

@@ -1,4 +1,4 @@
-/** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/storage/disk-drivers.md). */
+/** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/storage.md). */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { keptSnapshotPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 

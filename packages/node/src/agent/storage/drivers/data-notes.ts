@@ -30,10 +30,10 @@ type Key =
   | "times"
   | StandbyKey
   | MigrationKey;
-/** Of a volume's migration (docs/internals/storage/volume-migration.md#notes). */
+/** Of a volume's migration (docs/internals/storage.md). */
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
 
-/** Of a database with a standby (docs/internals/storage/standby.md#notes). */
+/** Of a database with a standby (docs/internals/storage.md). */
 type StandbyKey = "standby" | "standby-data";
 
 export type Located = { readonly place: string; readonly files: MarkFiles };

@@ -1,4 +1,4 @@
-/** The highest epoch that has written to a volume, kept beside its data (docs/internals/storage/volumes.md). */
+/** The highest epoch that has written to a volume, kept beside its data (docs/internals/storage.md). */
 import { mkdir, open, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";

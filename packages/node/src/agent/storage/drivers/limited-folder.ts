@@ -1,5 +1,5 @@
 /**
- * A volume's folder whose size is a limit (docs/internals/storage/volumes.md#limits). Its files are in the disk PLACE@disk (xfs-file.ts), and
+ * A volume's folder whose size is a limit (docs/internals/storage.md). Its files are in the disk PLACE@disk (xfs-file.ts), and
  * PLACE is a bind mount of them. Snapshots, replicas and notes lie beside it as for any folder, so they take nothing of the limit.
  *
  * Invariant: while the agent runs, PLACE is either mounted or missing. An empty mount point would pass for an empty volume.

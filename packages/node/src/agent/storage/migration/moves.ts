@@ -1,4 +1,4 @@
-/** A node's sides of the volumes' migrations in its view (docs/internals/storage/volume-migration.md). */
+/** A node's sides of the volumes' migrations in its view (docs/internals/storage.md). */
 import type { MoveRole, VolumeMigrationReceipt } from "@aether/core/internal/migration/volume/protocol";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import type { Orders } from "../../ports.ts";

@@ -1,6 +1,6 @@
 /**
  * Measures the node's storage pools in the background: for bids, for `node show`, and for the report that one is running full
- * (docs/internals/storage/disk-drivers.md#storage-pools). A pool's key is "zfs", "lvm", a location, or "data" for the disk of the data folder.
+ * (docs/internals/storage.md). A pool's key is "zfs", "lvm", a location, or "data" for the disk of the data folder.
  */
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";

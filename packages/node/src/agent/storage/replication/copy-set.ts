@@ -1,5 +1,5 @@
 /**
- * The copies of a machine's disks that show one moment (docs/internals/storage/volumes.md#several-disks). Each has its own stream, and
+ * The copies of a machine's disks that show one moment (docs/internals/storage.md). Each has its own stream, and
  * they wait for each other at the steps that must be taken for all at once. When one fails, the leader ends all streams.
  */
 import { once } from "node:events";

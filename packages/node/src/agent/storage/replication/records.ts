@@ -1,4 +1,4 @@
-/** The records of a copy, on channel 0 of a stream (docs/internals/storage/volumes.md). */
+/** The records of a copy, on channel 0 of a stream (docs/internals/storage.md). */
 import { once } from "node:events";
 import { PassThrough } from "node:stream";
 import type { StreamEnd } from "../../workloads/streams/stream-end.ts";

@@ -1,5 +1,5 @@
 /**
- * Plays this node's part for each replicated volume of its view, one step at a time for a volume (docs/internals/storage/volumes.md).
+ * Plays this node's part for each replicated volume of its view, one step at a time for a volume (docs/internals/storage.md).
  * The primary has the live data, and the replica keeps a copy of it. A promotion makes the replica the primary. A former primary sets its
  * data aside, that is, renames it. Such data, and the copy of a former replica, are reported as leftovers. The epoch mark is a file beside
  * the volume that names the newest epoch which has written to it, so that an older writer is refused.

@@ -1,5 +1,5 @@
 /**
- * The primary's end of the copy of a large file, one segment at a time (docs/internals/storage/volumes.md#of-a-large-file).
+ * The primary's end of the copy of a large file, one segment at a time (docs/internals/storage.md).
  * segment-store.ts is the other.
  */
 import { hash } from "node:crypto";

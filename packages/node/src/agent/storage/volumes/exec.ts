@@ -1,4 +1,4 @@
-/** Runs a command in a volume whose instance does not run, to copy files in or out (docs/internals/cluster/streams.md#copies-at-rest). */
+/** Runs a command in a volume whose instance does not run, to copy files in or out (docs/internals/cluster.md). */
 import { stat } from "node:fs/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";

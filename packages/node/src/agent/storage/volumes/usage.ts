@@ -1,5 +1,5 @@
 /**
- * The usage of the node's volumes, for the agent's report (docs/internals/storage/volumes.md#usage). It walks no folder of its own, but takes
+ * The usage of the node's volumes, for the agent's report (docs/internals/storage.md). It walks no folder of its own, but takes
  * the figures that the node has for its bids. Each change of the report is an entry in the log, so a figure changes only when that matters.
  */
 import { statfs } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/storage/volumes.md. */
+/** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/storage.md. */
 import { dirname } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";

@@ -1,5 +1,5 @@
 /**
- * Artifacts on one disk, for agents and members (docs/internals/workloads/artifacts.md). A file is named by the hex digits of its digest,
+ * Artifacts on one disk, for agents and members (docs/internals/workloads.md). A file is named by the hex digits of its digest,
  * and has that name only when it is whole, verified and synced. Until then it is HEX.part, whose length is the offset at which a download
  * resumes. A file that gave an I/O error is set aside as HEX.unreadable.
  */

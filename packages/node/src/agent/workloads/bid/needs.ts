@@ -1,5 +1,5 @@
 /**
- * Checks needs: what a workload requires of a node, such as a runtime, "user:NAME" or "port:80/tcp" (docs/internals/workloads/workloads.md).
+ * Checks needs: what a workload requires of a node, such as a runtime, "user:NAME" or "port:80/tcp" (docs/internals/workloads.md).
  * Answers that are slow to get are cached.
  */
 import { stat } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** What a node could run, and refuses unless an operator has accepted the risk with a label: docs/internals/workloads/tenancy.md. */
+/** What a node could run, and refuses unless an operator has accepted the risk with a label: docs/internals/workloads.md. */
 import { realpath, stat } from "node:fs/promises";
 import type { BidRequest } from "@aether/core/internal/workloads/bid/protocol";
 import { isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";

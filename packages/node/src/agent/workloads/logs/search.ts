@@ -1,4 +1,4 @@
-/** A node's part of a search: the lines of the selected logs, filtered and merged by time, as lines of JSON (docs/internals/workloads/logs.md). */
+/** A node's part of a search: the lines of the selected logs, filtered and merged by time, as lines of JSON (docs/internals/workloads.md). */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,7 +1,7 @@
 /**
  * Keeps this node's workloads from a cloud's metadata service, unless their files ask for it. Every root agent loads the table, because
  * it cannot know all clouds. Only a machine that is known to be in a cloud refuses work for lack of it.
- * See docs/internals/workloads/cloud-metadata.md.
+ * See docs/internals/workloads.md.
  */
 import { statSync } from "node:fs";
 import { dirname } from "node:path";

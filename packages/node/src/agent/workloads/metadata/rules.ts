@@ -1,4 +1,4 @@
-/** The nftables table that keeps workloads from a cloud's metadata service, as text: docs/internals/workloads/cloud-metadata.md. */
+/** The nftables table that keeps workloads from a cloud's metadata service, as text: docs/internals/workloads.md. */
 import { metadataAddresses } from "@aether/core/internal/workloads/spec/cloud-metadata";
 import { hostInterface } from "../../host-interface.ts";
 import { families, isOfFamily, renderChain, renderElements } from "../private-ports/rules.ts";

@@ -1,4 +1,4 @@
-/** What the two agents say to each other beside QEMU's streams, as JSON lines (docs/internals/workloads/migration.md). */
+/** What the two agents say to each other beside QEMU's streams, as JSON lines (docs/internals/workloads.md). */
 import type { Duplex } from "node:stream";
 import { Channel } from "../runtime/vm/channel.ts";
 import type { Block, DiskSize } from "./comparison.ts";

@@ -1,4 +1,4 @@
-/** With checksums each write of the guest waits for the target (docs/internals/workloads/migration.md#checksums). This bounds that wait. */
+/** With checksums each write of the guest waits for the target (docs/internals/workloads.md). This bounds that wait. */
 import type { Monitor } from "../runtime/vm/monitor.ts";
 
 interface Mirror {

@@ -1,4 +1,4 @@
-/** A node's migrations, and the records of its running machines: docs/internals/workloads/migration.md. */
+/** A node's migrations, and the records of its running machines: docs/internals/workloads.md. */
 import { isDeepStrictEqual } from "node:util";
 import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
 import { recordLimits, type MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";

@@ -1,5 +1,5 @@
 /**
- * Takes the snapshots of a machine's volumes along in a live migration (docs/internals/workloads/migration.md#snapshots). The source
+ * Takes the snapshots of a machine's volumes along in a live migration (docs/internals/workloads.md). The source
  * replays them, the oldest first: it makes the target's disk equal to a snapshot, and has the target take a snapshot of that name. Only blocks
  * that differ are written, so the snapshots share their blocks on the target too.
  */

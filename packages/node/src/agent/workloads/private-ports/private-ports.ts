@@ -1,6 +1,6 @@
 /**
  * Keeps this node's table of private ports equal to its tasks, the cluster's nodes and the cluster's `[network]`. A task whose ports cannot
- * be kept private does not start. See docs/internals/workloads/private-ports.md.
+ * be kept private does not start. See docs/internals/workloads.md.
  */
 import { isDeepStrictEqual } from "node:util";
 import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";

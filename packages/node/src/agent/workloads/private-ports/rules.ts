@@ -1,4 +1,4 @@
-/** The nftables table that keeps ports private, as text: docs/internals/workloads/private-ports.md. */
+/** The nftables table that keeps ports private, as text: docs/internals/workloads.md. */
 import { isIP } from "node:net";
 import type { NetworkMode } from "@aether/core/internal/config/network-settings";
 import { dynamicPorts } from "@aether/core/internal/workloads/spec/needs";

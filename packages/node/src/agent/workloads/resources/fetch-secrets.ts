@@ -1,4 +1,4 @@
-/** Asks members for secrets (docs/internals/workloads/secrets.md). */
+/** Asks members for secrets (docs/internals/workloads.md). */
 import { on } from "node:events";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { agentSecretsPath, fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";

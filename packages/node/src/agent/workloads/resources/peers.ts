@@ -1,4 +1,4 @@
-/** What a node gives an instance of a service with `[peers]`: its address, and the lists of its peers (docs/internals/workloads/peers.md). */
+/** What a node gives an instance of a service with `[peers]`: its address, and the lists of its peers (docs/internals/workloads.md). */
 import { createHash } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";

@@ -1,6 +1,6 @@
 /**
  * Holds back ports that workloads have given up. A silent node may still send their traffic there, so no unrelated workload gets them until
- * all nodes have heard of the change (docs/internals/delivery/routing.md, "Held ports").
+ * all nodes have heard of the change (docs/internals/delivery.md, "Held ports").
  * A hold passes two waits of `settleMs`. After the first, every node that was silent when the port was given up has been declared lost. The
  * hold ends after the second, in which none of those nodes may still be lost. Both are decided by the horizon, which comes with each
  * confirmed heartbeat: the member's index in the log, and the node that has been lost for longest.

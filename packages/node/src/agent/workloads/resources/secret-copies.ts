@@ -1,6 +1,6 @@
 /**
  * The encrypted copy of a task's secrets. It is on disk for a task with `stay`, which starts without the members, and otherwise in memory until
- * the next boot (docs/internals/workloads/runtimes.md).
+ * the next boot (docs/internals/workloads.md).
  */
 import { hkdfSync } from "node:crypto";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
  * Gets a task's secrets: from the node's own file, else from a member, else from the encrypted copy of what the task had last. The copy
- * outlasts the agent, and for a task with `stay` also the boot. See docs/internals/workloads/secrets.md.
+ * outlasts the agent, and for a task with `stay` also the boot. See docs/internals/workloads.md.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { SecretReference } from "@aether/core/internal/config/references";

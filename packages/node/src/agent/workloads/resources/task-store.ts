@@ -1,4 +1,4 @@
-/** Stores the records of tasks, and the last lease, in the agent's folder `tasks`: docs/internals/workloads/runtimes.md. */
+/** Stores the records of tasks, and the last lease, in the agent's folder `tasks`: docs/internals/workloads.md. */
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * Runs a process as another user than the agent's (docs/internals/workloads/runtimes.md, "Users").
+ * Runs a process as another user than the agent's (docs/internals/workloads.md, "Users").
  * That user cannot pass through the agent's data folder. So the process gets a mount namespace of its own, in which its working folder and
  * volumes are bound into its run folder, a folder in memory. confinement.ts has the users that Aether makes up.
  */

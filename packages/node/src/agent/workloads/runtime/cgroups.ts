@@ -1,7 +1,7 @@
 /**
  * Control groups of workloads, after the kernel's admin-guide/cgroup-v2.rst. Each task has the cgroup `w-ID`, below a parent that all
  * workloads of this agent share. For root with cgroup v2 and systemd, the parent is a transient unit. Otherwise it lies below the agent's
- * own cgroup, with cgroup v1 in several hierarchies. See docs/internals/workloads/runtimes.md.
+ * own cgroup, with cgroup v1 in several hierarchies. See docs/internals/workloads.md.
  */
 import { hash } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";

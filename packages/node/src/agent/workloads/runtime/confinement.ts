@@ -1,6 +1,6 @@
 /**
- * Gives a process a user of its own, as DynamicUser= does for a service of systemd: docs/internals/workloads/runtimes.md#users. The user id is
- * its application's. A tenant's process has its tenant's group, by which it is confined further: docs/internals/workloads/tenancy.md.
+ * Gives a process a user of its own, as DynamicUser= does for a service of systemd: docs/internals/workloads.md. The user id is
+ * its application's. A tenant's process has its tenant's group, by which it is confined further: docs/internals/workloads.md.
  */
 import { hash } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";

@@ -1,6 +1,6 @@
 /**
  * Who gives way when instances want more than the node has, which those with a limit above their reservation can
- * (docs/internals/workloads/runtimes.md#contention).
+ * (docs/internals/workloads.md).
  */
 import { existsSync } from "node:fs";
 import { totalmem } from "node:os";

@@ -1,4 +1,4 @@
-/** Where an ended task's own files wait for the instance's next placement (docs/internals/workloads/own-files.md). */
+/** Where an ended task's own files wait for the instance's next placement (docs/internals/workloads.md). */
 import { dirname, join } from "node:path";
 import type { Task } from "./runtime.ts";
 

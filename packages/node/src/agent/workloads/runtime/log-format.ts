@@ -1,5 +1,5 @@
 /**
- * How a task's log is stored (docs/internals/workloads/logs.md). `output.log` has the program's bytes and nothing else, as in every release.
+ * How a task's log is stored (docs/internals/workloads.md). `output.log` has the program's bytes and nothing else, as in every release.
  * A file of marks beside it says when each piece came, and on which stream.
  */
 import { appendFileSync, closeSync, fstatSync, openSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** Lets a confined process receive only at its own ports, whatever it binds: docs/internals/workloads/tenancy.md. */
+/** Lets a confined process receive only at its own ports, whatever it binds: docs/internals/workloads.md. */
 import { readlinkSync } from "node:fs";
 import { basename } from "node:path";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";

@@ -1,4 +1,4 @@
-/** The shell scripts between the agent and a workload. Their files are described in docs/internals/workloads/runtimes.md. */
+/** The shell scripts between the agent and a workload. Their files are described in docs/internals/workloads.md. */
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";

@@ -1,6 +1,6 @@
 /**
  * Programs write absolute paths into their data, so a process sees each volume at one path for the volume's whole life, and its working folder
- * too (docs/internals/workloads/runtimes.md, "Stable paths"). The paths are mounts in the process's own namespace.
+ * too (docs/internals/workloads.md, "Stable paths"). The paths are mounts in the process's own namespace.
  */
 import { accessSync, constants } from "node:fs";
 import { mkdir, readlink, rm, symlink, writeFile } from "node:fs/promises";

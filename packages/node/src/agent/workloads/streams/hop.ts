@@ -1,4 +1,4 @@
-/** Frames and helpers for one hop of a stream (logs, exec, a copy): one of the websockets between its ends (docs/internals/cluster/streams.md). */
+/** Frames and helpers for one hop of a stream (logs, exec, a copy): one of the websockets between its ends (docs/internals/cluster.md). */
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { WebSocket } from "ws";
 import { parseJson } from "@aether/core/internal/kernel/json";

@@ -1,5 +1,5 @@
 /**
- * Decides when a run's checks are made, and what their results add up to (docs/internals/workloads/workloads.md#checks). A task may have two
+ * Decides when a run's checks are made, and what their results add up to (docs/internals/workloads.md). A task may have two
  * kinds: a failing `health` check restarts it, and a failing `readiness` check only keeps traffic away.
  */
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";

@@ -1,4 +1,4 @@
-/** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads/workloads.md. It does no I/O of its own. */
+/** Makes the placements and volume orders of a view real. It does no I/O of its own. */
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";

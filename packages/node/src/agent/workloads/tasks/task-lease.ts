@@ -1,5 +1,5 @@
 /**
- * Decides what the node's lease means for one task (docs/internals/fencing/leases.md): whether it may start, whether it must end, and how much
+ * Decides what the node's lease means for one task (docs/internals/fencing.md): whether it may start, whether it must end, and how much
  * grace it then gets. `needsLease` holds for a singleton that neither stays nor runs on when its node is cut off.
  */
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";

@@ -1,5 +1,5 @@
 /**
- * Takes one placement from its stored record to what the cluster wants, one step at a time (docs/internals/workloads/runtimes.md#steps).
+ * Takes one placement from its stored record to what the cluster wants, one step at a time (docs/internals/workloads.md).
  *
  * A wake makes one step due. The step is chosen afresh from the record and the view, and a step that saves the record makes the next one due.
  * So every step can be repeated, and the next agent goes on from the record after a crash. A step that throws is repeated after 5 s.

@@ -1,4 +1,4 @@
-/** The disks of a virtual machine: which a backup takes, and which still have a snapshot (docs/internals/storage/machine-backups.md). */
+/** The disks of a virtual machine: which a backup takes, and which still have a snapshot (docs/internals/storage.md). */
 import type { World } from "../../../../kernel/world.ts";
 import { asRunning, type Workload } from "../../../../workloads/placement/instances.ts";
 import { workloadOfVolume } from "../../../../workloads/placement/volume-users.ts";

@@ -1,5 +1,5 @@
 /**
- * What is special to a job on all disks of a virtual machine (docs/internals/storage/machine-backups.md): when it fails, and what its commit
+ * What is special to a job on all disks of a virtual machine (docs/internals/storage.md): when it fails, and what its commit
  * and its end record. Each of these three functions takes any job, and has nothing to say about one without a machine.
  */
 import { isSameJson } from "../../../../kernel/canonical-json.ts";

@@ -1,5 +1,5 @@
 /**
- * What all commands on a whole virtual machine share (docs/internals/storage/machine-backups.md). One that is accepted requests one job for
+ * What all commands on a whole virtual machine share (docs/internals/storage.md). One that is accepted requests one job for
  * all disks, and answers with that job's id. The first refusal is the answer, and the checks come in three stages:
  *
  * 1. `withMachine`: the caller can see the workload, and is not revoked.

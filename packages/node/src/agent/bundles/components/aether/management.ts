@@ -1,5 +1,5 @@
 /**
- * A management host's cluster of one (docs/internals/bundles/claim.md). The host is its own provisioner: root runs the commands that an
+ * A management host's cluster of one (docs/internals/bundles.md). The host is its own provisioner: root runs the commands that an
  * operator runs for a machine without a login, so the cluster scales, upgrades and recovers as any on one's own machines.
  */
 import { hash } from "node:crypto";

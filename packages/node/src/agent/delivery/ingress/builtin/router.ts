@@ -1,6 +1,6 @@
 /**
  * Chooses the pool of a request or connection in the built-in proxy. A routing is one service's routes and sides, and each side has a pool
- * of instances. See docs/internals/delivery/routing.md.
+ * of instances. See docs/internals/delivery.md.
  */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";

@@ -1,5 +1,5 @@
 /**
- * The rollout driver for Aether's own system (docs/internals/maintenance/image-driver.md).
+ * The rollout driver for Aether's own system (docs/internals/maintenance.md).
  * A generation is one build of the system: an image file on the root partition, a writable overlay, and a boot file. The boot file is a
  * unified kernel image (UKI), which the firmware starts from the EFI system partition (ESP). The installed generation has no image and no
  * overlay: it is the root partition itself, as the installer wrote it.

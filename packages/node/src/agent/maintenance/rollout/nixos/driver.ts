@@ -1,5 +1,5 @@
 /**
- * The driver `nixos` (docs/internals/maintenance/nixos-driver.md). A trial is `switch-to-configuration test`, or one boot. Only the
+ * The driver `nixos` (docs/internals/maintenance.md). A trial is `switch-to-configuration test`, or one boot. Only the
  * confirmation changes the system profile and the boot loader.
  * The file generations.json maps systems' ids to store paths, in four roles: `staged` for the trial, `current` and `previous` as confirmed,
  * and `leaving`, which is the old system while a confirmation is under way. A kept system is the current or the previous one.

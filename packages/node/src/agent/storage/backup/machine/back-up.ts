@@ -1,4 +1,4 @@
-/** Backs up all disks of a machine as one snapshot of restic. The steps are in docs/internals/storage/machine-backups.md#a-backup. */
+/** Backs up all disks of a machine as one snapshot of restic. */
 import { randomBytes } from "node:crypto";
 import { mkdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";

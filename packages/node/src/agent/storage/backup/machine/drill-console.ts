@@ -1,4 +1,4 @@
-/** The end of a failed drill's console goes into the cluster's log, so the rules of docs/internals/workloads/last-lines.md hold for it. */
+/** The end of a failed drill's console goes into the cluster's log, so the rules of docs/internals/workloads.md hold for it. */
 import { isRecord } from "@aether/core/internal/kernel/json";
 import { redactedLines } from "../../../workloads/resources/check-output.ts";
 

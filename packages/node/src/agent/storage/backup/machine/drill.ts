@@ -1,5 +1,5 @@
 /**
- * Boots a copy of a machine's backup, and waits until the guest passes (docs/internals/storage/machine-backups.md#drills). Invariant: the guest has
+ * Boots a copy of a machine's backup, and waits until the guest passes (docs/internals/storage.md). Invariant: the guest has
  * nothing but files in its scratch folder, and read-only artifacts.
  */
 import { mkdir } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** The files of a machine's backup (docs/internals/storage/machine-backups.md). A repository may hold anything, so all is checked. */
+/** The files of a machine's backup (docs/internals/storage.md). A repository may hold anything, so all is checked. */
 import { subtle } from "node:crypto";
 import { isCount, isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";

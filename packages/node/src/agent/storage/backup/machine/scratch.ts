@@ -1,4 +1,4 @@
-/** Folders in which a backup's disks are booted or read (docs/internals/storage/machine-backups.md#drills). None outlasts the agent's next start. */
+/** Folders in which a backup's disks are booted or read (docs/internals/storage.md). None outlasts the agent's next start. */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";

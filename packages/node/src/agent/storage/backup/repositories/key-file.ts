@@ -1,5 +1,5 @@
 /**
- * The keys of a repository below the cluster's address (docs/internals/storage/repositories.md#keys). The format of a key file is that of
+ * The keys of a repository below the cluster's address (docs/internals/storage.md). The format of a key file is that of
  * restic's design document, "Keys, Encryption and MAC".
  *
  * A **repository key** is what restic's scrypt makes of the operator's password and a salt that only this repository has. With it a node can

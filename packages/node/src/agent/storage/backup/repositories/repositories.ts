@@ -1,5 +1,5 @@
 /**
- * The repositories that one attempt of a job may open (docs/internals/storage/repositories.md). A job whose policy names its own repository
+ * The repositories that one attempt of a job may open (docs/internals/storage.md). A job whose policy names its own repository
  * has just that one, which is at the address itself like the shared one.
  */
 import { randomUUID } from "node:crypto";

@@ -1,5 +1,5 @@
 /**
- * Copies one database's log into its repository (docs/internals/storage/databases.md#the-copy-of-the-log). A round reads what the log has gained,
+ * Copies one database's log into its repository (docs/internals/storage.md). A round reads what the log has gained,
  * stores it, and only then lets the server drop it.
  *
  * Invariant: only the flush for a base backup stores log that nothing connects with the repository's. Such log is useless without that

@@ -1,4 +1,4 @@
-/** Chooses the base backup and the pieces of a restore with `replay`, from a fresh listing (docs/internals/storage/databases.md#a-restore). */
+/** Chooses the base backup and the pieces of a restore with `replay`, from a fresh listing (docs/internals/storage.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { secondText } from "@aether/core/internal/kernel/text/day-text";
 import type { ReplayPlan } from "@aether/core/internal/storage/database/history";

@@ -1,5 +1,5 @@
 /**
- * A piece is a tar archive, compressed with zstd and encrypted with age (docs/internals/storage/databases.md#a-piece). Its first entry is
+ * A piece is a tar archive, compressed with zstd and encrypted with age (docs/internals/storage.md). Its first entry is
  * `piece.json`, and each other is a range of the log, named `FILE@OFFSET`.
  */
 import { hkdfSync } from "node:crypto";

@@ -1,4 +1,4 @@
-/** The pieces of one database's log in a repository (docs/internals/storage/databases.md#in-the-repository). */
+/** The pieces of one database's log in a repository (docs/internals/storage.md). */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";

@@ -1,4 +1,4 @@
-/** Checks the logs of a volume's database, and removes what its window no longer needs (docs/internals/storage/databases.md#retention). */
+/** Checks the logs of a volume's database, and removes what its window no longer needs (docs/internals/storage.md). */
 import { restoreWindowMsOf } from "@aether/core/internal/storage/database/window";
 import type { Job } from "../../backup/job.ts";
 import { isRemovable, type Claimed } from "../../backup/ownership.ts";

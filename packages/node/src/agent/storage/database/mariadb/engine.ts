@@ -1,4 +1,4 @@
-/** MariaDB 10.6 and later (docs/internals/storage/databases.md#mariadb). */
+/** MariaDB 10.6 and later (docs/internals/storage.md). */
 import type { Engine, Server } from "../engine.ts";
 import { readBytes, readText } from "../folder-files.ts";
 import { backUp } from "./base-backup.ts";

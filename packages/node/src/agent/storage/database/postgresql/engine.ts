@@ -1,4 +1,4 @@
-/** PostgreSQL 13 and later (docs/internals/storage/databases.md#postgresql). */
+/** PostgreSQL 13 and later (docs/internals/storage.md). */
 import type { Engine } from "../engine.ts";
 import { backUp } from "./base-backup.ts";
 import { drill } from "./check.ts";

@@ -1,4 +1,4 @@
-/** A physical standby of PostgreSQL: its first copy, its server, and its promotion (docs/internals/storage/standby.md). */
+/** A physical standby of PostgreSQL: its first copy, its server, and its promotion (docs/internals/storage.md). */
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningStandby, StandbyEngine, StandbySite } from "../standby-engine.ts";

@@ -1,5 +1,5 @@
 /**
- * The notes of a volume with a standby (docs/internals/storage/standby.md#notes). A **lineage** is a `standbyId`, a dot and a random word. The
+ * The notes of a volume with a standby (docs/internals/storage.md). A **lineage** is a `standbyId`, a dot and a random word. The
  * primary draws it, and a restore removes it. So a standby with the primary's lineage has a part of the primary's present history.
  */
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";

@@ -1,4 +1,4 @@
-/** Keeps a `Primary` or a `Follower` for each database of the node's view that has a standby (docs/internals/storage/standby.md). */
+/** Keeps a `Primary` or a `Follower` for each database of the node's view that has a standby (docs/internals/storage.md). */
 import { jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { StandbyReport } from "@aether/core/internal/storage/standby/order";
 import { standbysInView } from "@aether/core/internal/storage/standby/view-key";

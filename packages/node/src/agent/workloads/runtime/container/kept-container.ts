@@ -1,5 +1,5 @@
 /**
- * Hands a container's own files to its next run (docs/internals/workloads/own-files.md).
+ * Hands a container's own files to its next run (docs/internals/workloads.md).
  *
  * An engine cannot change the variables, ports or addresses of a container, so each run gets a new one. The former container is renamed,
  * its folders are moved into the new one before that starts, and then it is removed. A move is a rename within the engine's store, so it

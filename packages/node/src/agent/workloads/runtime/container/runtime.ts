@@ -1,6 +1,6 @@
 /**
  * Containers. The engine's command runs in the foreground under the launcher, which keeps its output and exit code. See
- * docs/internals/workloads/containers.md.
+ * docs/internals/workloads.md.
  */
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * The dirty bitmaps of a machine's backups (docs/internals/storage/machine-backups.md#bitmaps). A bitmap marks all that was written to one
+ * The dirty bitmaps of a machine's backups (docs/internals/storage.md). A bitmap marks all that was written to one
  * disk since the moment that its name has. None is ever cleared, so no failure can lose a change.
  */
 import { runTool } from "../tool.ts";

@@ -1,5 +1,5 @@
 /**
- * Under an agent that runs as root, each machine's engine has a user of its own (docs/internals/workloads/virtual-machines.md#the-engines-user).
+ * Under an agent that runs as root, each machine's engine has a user of its own (docs/internals/workloads.md).
  * QEMU opens what its command line names as root, and becomes that user before the guest runs. What it opens later must be handed to it here.
  */
 import { spawn } from "node:child_process";

@@ -1,5 +1,5 @@
 /**
- * Runs a command in a guest over two shells there (docs/internals/workloads/virtual-machines.md). The data shell carries input, output and the
+ * Runs a command in a guest over two shells there (docs/internals/workloads.md). The data shell carries input, output and the
  * exit code. The control shell carries error output, terminal sizes and the order to kill. A random marker ends each output.
  */
 import { randomBytes } from "node:crypto";

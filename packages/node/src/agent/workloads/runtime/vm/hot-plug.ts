@@ -1,5 +1,5 @@
 /**
- * Plugs attached volumes into a QEMU machine, and takes them out (docs/internals/storage/attachments.md). Each step asks QEMU what it has,
+ * Plugs attached volumes into a QEMU machine, and takes them out (docs/internals/storage.md). Each step asks QEMU what it has,
  * so it can be repeated. A machine that starts or arrives gets the same devices by its command line.
  */
 import { serialOf } from "@aether/core/internal/workloads/placement/machine-record";

@@ -1,4 +1,4 @@
-/** A root disk that is no volume, between two placements of its machine (docs/internals/workloads/own-files.md). */
+/** A root disk that is no volume, between two placements of its machine (docs/internals/workloads.md). */
 import { existsSync } from "node:fs";
 import { mkdir, rename } from "node:fs/promises";
 import { join } from "node:path";

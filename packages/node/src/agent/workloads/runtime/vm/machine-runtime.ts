@@ -1,4 +1,4 @@
-/** The life of a virtual machine, under either engine: docs/internals/workloads/virtual-machines.md. */
+/** The life of a virtual machine, under either engine: docs/internals/workloads.md. */
 import { once } from "node:events";
 import { createReadStream, existsSync } from "node:fs";
 import { rm, stat, writeFile } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** The NoCloud seed: the user's cloud-init as it is, and a script that sets up the template (docs/internals/workloads/virtual-machines.md). */
+/** The NoCloud seed: the user's cloud-init as it is, and a script that sets up the template (docs/internals/workloads.md). */
 import { readFile, writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";

@@ -1,5 +1,5 @@
 /**
- * Makes the attached volumes of a task those of its assignment (docs/internals/storage/attachments.md).
+ * Makes the attached volumes of a task those of its assignment (docs/internals/storage.md).
  * Invariant: the stored task lists every disk that its machine may have open. A disk is stored before it is opened, and leaves the task
  * only when it is closed. Only a disk that the task lacks is reported as unplugged.
  */

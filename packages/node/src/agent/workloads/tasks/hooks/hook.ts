@@ -1,5 +1,5 @@
 /**
- * How a feature takes part in the steps of a task (docs/internals/workloads/runtimes.md#hooks). A hook is made once for each task and process,
+ * How a feature takes part in the steps of a task (docs/internals/workloads.md). A hook is made once for each task and process,
  * has only the methods that it needs, and is asked in the order of list.ts.
  *
  * A crash can end any step halfway. So a hook keeps in the record what it must not forget, and all its work can be repeated.

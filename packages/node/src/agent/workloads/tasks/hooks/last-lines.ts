@@ -1,4 +1,4 @@
-/** Notes how a task's log ends when the task fails. The receipts carry the lines to the members (docs/internals/workloads/last-lines.md). */
+/** Notes how a task's log ends when the task fails. The receipts carry the lines to the members (docs/internals/workloads.md). */
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Task } from "../../runtime/runtime.ts";
 import type { StopCause } from "../ports.ts";

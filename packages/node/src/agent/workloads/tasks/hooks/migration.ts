@@ -1,5 +1,5 @@
 /**
- * A task whose guest leaves or comes by a live migration (docs/internals/workloads/migration.md).
+ * A task whose guest leaves or comes by a live migration (docs/internals/workloads.md).
  *
  * While a guest is being sent (`isOutgoing`), its source starts no other, because the next one may run on the target.
  *

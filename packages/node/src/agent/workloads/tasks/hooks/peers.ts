@@ -1,5 +1,5 @@
 /**
- * A task with `[peers]` (docs/internals/workloads/peers.md). Before its first start it reports whether it has data, and waits until the leader
+ * A task with `[peers]` (docs/internals/workloads.md). Before its first start it reports whether it has data, and waits until the leader
  * has admitted it. While it runs, it runs the hooks that the leader orders for other instances. A hook runs beside the steps, so that it holds
  * up no stop.
  */

@@ -1,6 +1,6 @@
 /**
  * Holds a start back until the task has its private address, and joins a task that already runs to the network, without a restart
- * (docs/internals/network/README.md#links).
+ * (docs/internals/network.md).
  */
 import type { Task } from "../../runtime/runtime.ts";
 import type { TaskLinks } from "../ports.ts";

@@ -1,5 +1,5 @@
 /**
- * What a virtual machine needs while its guest runs (docs/internals/workloads/virtual-machines.md): it takes the changes that need no restart,
+ * What a virtual machine needs while its guest runs (docs/internals/workloads.md): it takes the changes that need no restart,
  * and it goes on after a full disk. This hook also records each cut of its power.
  */
 import { isDeepStrictEqual } from "node:util";

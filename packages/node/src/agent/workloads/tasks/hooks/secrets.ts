@@ -1,5 +1,5 @@
 /**
- * Decides what waits for a task's secrets while their source is away (docs/internals/workloads/secrets.md), and gives changed secrets to a task
+ * Decides what waits for a task's secrets while their source is away (docs/internals/workloads.md), and gives changed secrets to a task
  * that runs. A start makes do with the values that the task had last. An ordered restart and a reload wait for the newest values, because they are
  * meant to bring those. A wait costs the task no restart.
  */

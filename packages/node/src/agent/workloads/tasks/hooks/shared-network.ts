@@ -1,6 +1,6 @@
 /**
  * Starts a side container only in the network of its owner, and restarts it when that network is gone
- * (docs/internals/workloads/containers.md#shared-networks).
+ * (docs/internals/workloads.md).
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";

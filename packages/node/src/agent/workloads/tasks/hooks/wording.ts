@@ -1,5 +1,5 @@
 /**
- * Takes up a new wording of the task's template (docs/internals/workloads/secrets.md#wording). It gives the same texts, so the run goes on.
+ * Takes up a new wording of the task's template (docs/internals/workloads.md). It gives the same texts, so the run goes on.
  * The next start must have it all the same, because only the new wording follows a change of its secrets.
  */
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";

@@ -1,4 +1,4 @@
-/** What a container's volumes get before it starts: docs/internals/storage/volume-filling.md. */
+/** What a container's volumes get before it starts: docs/internals/storage.md. */
 import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fillingNames, isReader } from "@aether/core/internal/workloads/spec/storage";

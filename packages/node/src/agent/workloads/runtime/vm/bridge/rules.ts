@@ -1,4 +1,4 @@
-/** The nftables table of a bridged machine's port (docs/internals/workloads/virtual-machines.md#bridged-machines). */
+/** The nftables table of a bridged machine's port (docs/internals/workloads.md). */
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
