@@ -13,7 +13,6 @@ import { embedPrograms } from "../../packages/node/src/base/build/embed-programs
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
-import { gitLibrary } from "./git-library.ts";
 import { mcpEffect } from "./mcp-effect.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
@@ -142,14 +141,13 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 const resident: BuildOptions = { minifyWhitespace: true };
 
 /** A daemon carries such a program as a text, and so parses none of it itself. The module `filter` exports the text as `name`. */
-async function carriedProgram(entry: string, filter: RegExp, name: string, plugins: Plugin[] = []) {
+async function carriedProgram(entry: string, filter: RegExp, name: string) {
   const { outputFiles, metafile } = await build({
     ...shared,
     entryPoints: [at(entry)],
     format: "iife",
     banner: { js: '"use strict";' },
     minify: true,
-    plugins,
     write: false,
   });
   const contents = `export const ${name} = ${JSON.stringify(outputFiles[0]?.text)};`;
@@ -167,31 +165,21 @@ const hashThread = await carriedProgram(
   /hashes\/thread-program\.ts$/,
   "threadProgram",
 );
-const indexThread = await carriedProgram("packages/store/src/git/index-thread.ts", /git\/index-program\.ts$/, "indexProgram", [
-  gitLibrary,
-]);
 
 const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
     splitting: true,
     chunkNames: "parts/[name]-[hash]",
-    plugins: [commonChunk, mcpEffect, requireBuiltins, indexThread.plugin, embedPage(/console\/bundle\.ts$/, consolePage)],
+    plugins: [commonChunk, mcpEffect, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
   }),
   await bundle(["aetherd"], "packages/node", {
     ...resident,
-    plugins: [
-      requireBuiltins,
-      composeConverter.plugin,
-      hashThread.plugin,
-      indexThread.plugin,
-      embedPage(/dashboard-page\/bundle\.ts$/, page),
-    ],
+    plugins: [requireBuiltins, composeConverter.plugin, hashThread.plugin, embedPage(/dashboard-page\/bundle\.ts$/, page)],
   }),
   await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins, hashThread.plugin] }),
   await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
   composeConverter.metafile!,
   hashThread.metafile!,
-  indexThread.metafile!,
   page.metafile!,
   consolePage.metafile!,
 ];

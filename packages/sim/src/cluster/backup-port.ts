@@ -5,13 +5,13 @@ import { BackupController } from "@aether/node/internal/cluster/backup/controlle
 import type { MirrorSource } from "@aether/node/internal/cluster/backup/mirror";
 import type { BackupPort } from "@aether/node/internal/cluster/backup/passes";
 import { Pusher } from "@aether/node/internal/cluster/backup/pusher";
-import { RepositoryHome } from "@aether/node/internal/cluster/backup/repository-home";
+import { packsFolder, RepositoryHome } from "@aether/node/internal/cluster/backup/repository-home";
 import type { Log } from "@aether/node/internal/base/process/log";
 import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
 import { wholeFile, type FileFolder } from "@aether/store/internal/file-folder";
 import type { FolderTree } from "@aether/store/internal/folder-tree";
 import type { Pushed } from "@aether/store/internal/git/remote";
-import { packsFolder, Repository } from "@aether/store/internal/git/repository";
+import { Repository } from "@aether/store/internal/git/repository";
 import { makePace } from "@aether/store/internal/pace";
 import type { Answer } from "@aether/store/internal/types";
 import { Device } from "../disk/device.ts";

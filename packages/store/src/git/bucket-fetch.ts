@@ -3,9 +3,9 @@ import { bundleHeader, packInBundle } from "./bundle.ts";
 import { type Bundle, type Chain, findChain, hasKey, historyPrefix, listHeads, parseBundles, shortId } from "./bundle-chain.ts";
 import type { Oid } from "./object.ts";
 import { Refused } from "./remote-faults.ts";
+import { storePack } from "./remote-fetch.ts";
 import { NoSuchCommit, Repository } from "./repository.ts";
 import type { SealedBucket } from "./sealed-bucket.ts";
-import { storePack } from "./store-pack.ts";
 import type { Transfer } from "./transfer.ts";
 
 /**

@@ -1,15 +1,18 @@
 /** Clones the backup branch from a git server over HTTPS. It arrives as one pack, which is streamed to disk. */
+import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
+import { withFile } from "../file-folder.ts";
+import { indexPack } from "./index-pack.ts";
 import type { Oid } from "./object.ts";
 import { type Advertisement, negotiate, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
 import { Refused } from "./remote-faults.ts";
 import { branch, Repository } from "./repository.ts";
 import { firstBand, ServerMessages } from "./side-band.ts";
 import { askForRefs, callService, type HttpRemote, shown } from "./smart-http.ts";
-import { storePack } from "./store-pack.ts";
-import type { Transfer } from "./transfer.ts";
+import { making, type Transfer } from "./transfer.ts";
 
 const service = "git-upload-pack";
+const sumBytes = 20;
 const wanted = ["side-band-64k", "ofs-delta", "no-progress", "object-format=sha1"];
 
 /**
@@ -45,10 +48,58 @@ export async function fetchCommit(
   await callService(remote, service, request, (answer) => storePack(repository, packIn(answer), transfer));
 }
 
+/** Adds a pack to the repository, and indexes it. */
+export async function storePack({ packFolder }: Repository, pack: AsyncIterable<Buffer>, transfer: Transfer): Promise<void> {
+  const name = `making-${making("clone")}`;
+  try {
+    const sum = await withFile(packFolder, `${name}.pack`, "write", async (file) => {
+      const tail = new Tail();
+      let done = 0;
+      for await (const bytes of pack) {
+        tail.add(bytes);
+        await file.write(bytes);
+        done += bytes.length;
+        transfer.onReceived(done);
+        if (transfer.steps.due) await transfer.steps.rest();
+      }
+      await file.sync();
+      return tail.sum();
+    });
+    await indexPack(packFolder, name, sum, transfer);
+    const made = `pack-${sum.toString("hex")}`;
+    await packFolder.rename(`${name}.pack`, `${made}.pack`);
+    await packFolder.sync();
+    await packFolder.rename(`${name}.idx`, `${made}.idx`);
+    await packFolder.sync();
+  } catch (error) {
+    for (const ending of ["pack", "idx"]) await packFolder.remove(`${name}.${ending}`).catch(() => undefined);
+    throw error;
+  }
+}
+
 /** The pack in the answer. It follows a `NAK` line, since the request has named no commit that we have. */
 async function* packIn(answer: AsyncIterable<Uint8Array>): AsyncIterable<Buffer> {
   const lines = new PktReader(answer);
   const first = await lines.next();
   if (first?.toString().trimEnd() !== "NAK") throw new ProtocolFault("the remote does not answer what it was asked for");
   yield* firstBand(lines.rest(), new ServerMessages());
+}
+
+/** Hashes a stream except for its last 20 bytes, which must equal that SHA-1. */
+class Tail {
+  private readonly hash = createHash("sha1");
+  private last = Buffer.alloc(0);
+
+  add(bytes: Buffer): void {
+    const all = Buffer.concat([this.last, bytes]);
+    const cut = Math.max(0, all.length - sumBytes);
+    this.hash.update(all.subarray(0, cut));
+    this.last = all.subarray(cut);
+  }
+
+  sum(): Buffer {
+    const sum = this.hash.digest();
+    if (!sum.equals(this.last)) throw new ProtocolFault("the pack that the remote sent is cut short, or altered");
+    return sum;
+  }
 }

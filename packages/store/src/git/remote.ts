@@ -1,6 +1,6 @@
 /**
- * Repositories elsewhere: a folder that this machine reaches, a bucket, or a git server over HTTPS. docs/dependencies.md tells which part
- * isomorphic-git has in this.
+ * Repositories elsewhere: a folder that this machine reaches, a bucket, or a git server over HTTPS. The server's protocol is spoken here and not by
+ * isomorphic-git, which holds whole packs in memory, blocks while it makes and reads them, and follows redirects with the credentials.
  */
 import type { Environment } from "@aether/cloud/internal/http/outbound";
 import { isAbsolute } from "node:path";

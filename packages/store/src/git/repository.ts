@@ -20,7 +20,7 @@ export const branch = "refs/heads/main";
 const headsFolder = "refs/heads";
 const branchFile = "main";
 const lockFile = `${branchFile}.lock`;
-export const packsFolder = "objects/pack";
+const packsFolder = "objects/pack";
 const config = "[core]\n\trepositoryformatversion = 0\n\tfilemode = true\n\tbare = true\n";
 const oidPattern = /^[0-9a-f]{40}$/;
 /** The fewest digits that name a commit. */

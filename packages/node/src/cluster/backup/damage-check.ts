@@ -5,10 +5,11 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { packsFolder, Repository } from "@aether/store/internal/git/repository";
+import { Repository } from "@aether/store/internal/git/repository";
 import { Steps } from "@aether/store/internal/git/steps";
 import { orMissing } from "@aether/store/internal/log/folder";
 import { ownPace } from "@aether/store/internal/pace";
+import { packsFolder } from "./repository-home.ts";
 
 export interface Damage {
   readonly dir: string;

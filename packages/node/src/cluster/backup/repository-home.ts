@@ -8,7 +8,7 @@ import { basename, dirname, join } from "node:path";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { fileFolder, wholeFile, type FileFolder } from "@aether/store/internal/file-folder";
 import { outgoing } from "@aether/store/internal/git/outgoing";
-import { packsFolder, Repository } from "@aether/store/internal/git/repository";
+import { Repository } from "@aether/store/internal/git/repository";
 import { orMissing } from "@aether/store/internal/log/folder";
 import { makeFolder } from "@aether/system/internal/durable-file";
 
@@ -17,6 +17,7 @@ export type RepositoryListing = typeof shapes.RepositoryListing.Type;
 /** `behind`: all its backups are older than the oldest that the leader keeps. */
 export type AsideCause = "diverged" | "behind" | "damaged";
 
+export const packsFolder = "objects/pack";
 /** Nothing else of a repository is served or fetched. */
 export const packName = /^pack-[0-9a-f]{40}\.(?:pack|idx)$/;
 /** The bits of a mode for users that are neither the owner nor in the group. */

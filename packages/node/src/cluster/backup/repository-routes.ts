@@ -9,11 +9,10 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { reject } from "@aether/core/internal/kernel/command";
-import { packsFolder } from "@aether/store/internal/git/repository";
 import { orMissing } from "@aether/store/internal/log/folder";
 import { sendProblem } from "../../base/http/problem.ts";
 import { backupFault } from "./fault.ts";
-import { packName, type RepositoryHome } from "./repository-home.ts";
+import { packName, packsFolder, type RepositoryHome } from "./repository-home.ts";
 
 export const repositoryPath = apiPaths.repository.list;
 /** Files on their way at a time. */

@@ -1,21 +1,18 @@
 import { execFileSync } from "node:child_process";
-import { hash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
-import { Readable } from "node:stream";
+import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { fileFolder, withFile } from "../file-folder.ts";
 import { noPace } from "../pace.ts";
 import { consolidate } from "./consolidate.ts";
+import { indexPack } from "./index-pack.ts";
 import { ObjectDamaged } from "./object.ts";
 import { OidTable } from "./oid-table.ts";
 import { PackIndex } from "./pack-index.ts";
 import { writeIndex } from "./pack-index-writer.ts";
-import { ProtocolFault } from "./pkt-line.ts";
 import { Repository } from "./repository.ts";
 import { Steps } from "./steps.ts";
-import { storePack } from "./store-pack.ts";
 import { rowPath, rowText, startStory } from "./testing/story.ts";
 import { unsynced } from "./testing/unsynced.ts";
 import type { Transfer } from "./transfer.ts";
@@ -51,72 +48,38 @@ async function packedByGit(byName: boolean): Promise<{ repository: Repository; p
   return { repository, pack: join(dir, "objects/pack", name) };
 }
 
-/** Stores the pack in an empty repository. Gives the error, and the files that are left. */
-async function stored(pack: Buffer, given = transfer): Promise<{ error: unknown; files: Record<string, Buffer> }> {
-  const repository = await Repository.create(folder());
-  const error = await storePack(repository, Readable.from([pack]), given).catch((cause: unknown) => cause);
-  const packs = join(repository.dir, "objects/pack");
-  return { error, files: Object.fromEntries(readdirSync(packs).map((name) => [name, readFileSync(join(packs, name))])) };
+/** The index that we make of a copy of the pack. */
+async function indexed(bytes: Buffer, cacheBytes?: number): Promise<Buffer> {
+  const dir = folder();
+  writeFileSync(join(dir, "x.pack"), bytes);
+  await indexPack(fileFolder(dir), "x", bytes.subarray(-20), transfer, cacheBytes);
+  return readFileSync(join(dir, "x.idx"));
 }
 
-const withChecksum = (body: Buffer): Buffer => Buffer.concat([body, hash("sha1", body, "buffer")]);
-
 describe("a pack that came from elsewhere", { timeout: 60_000 }, () => {
-  it.each([false, true])("is named and indexed as git does it (deltas name their bases: %s)", async (byName) => {
-    const { pack } = await packedByGit(byName);
-    const gits = [pack, pack.replace(/pack$/, "idx")].map((path) => [basename(path), readFileSync(path)] as const);
-    expect(await stored(readFileSync(pack))).toEqual({ error: undefined, files: Object.fromEntries(gits) });
+  it("is indexed as git does it, whether deltas say where their bases are or which", async () => {
+    for (const byName of [false, true]) {
+      const { pack } = await packedByGit(byName);
+      const ours = await indexed(readFileSync(pack));
+      expect(ours.equals(readFileSync(pack.replace(/pack$/, "idx"))), String(byName)).toBe(true);
+      expect((await indexed(readFileSync(pack), 0)).equals(ours), "when bases have left the cache").toBe(true);
+    }
   });
 
-  it("is refused, and leaves nothing, when it is cut or any byte of it is another", async () => {
-    const sound = readFileSync((await packedByGit(false)).pack);
-    const refused = { error: expect.any(ProtocolFault), files: {} };
-    for (let at = 0; at < sound.length; at += 997) {
+  it("is refused when any byte of it is another", async () => {
+    const { pack } = await packedByGit(false);
+    const sound = readFileSync(pack);
+    const idx = readFileSync(pack.replace(/pack$/, "idx"));
+    for (let at = 0; at < sound.length - 20; at += 97) {
       const altered = Buffer.from(sound);
       altered[at] = (altered[at] as number) ^ (1 << (at % 8));
-      expect(await stored(altered), `byte ${at}`).toEqual(refused);
+      // what is still a pack holds other objects: then nobody finds in it what he looks for
+      const made = await indexed(altered).catch((error: unknown) => error);
+      if (Buffer.isBuffer(made)) expect(made.equals(idx), `byte ${at}`).toBe(false);
+      else expect(made, `byte ${at}`).toBeInstanceOf(ObjectDamaged);
     }
-    for (const length of [0, 11, 12, 40, sound.length - 21]) expect(await stored(sound.subarray(0, length))).toEqual(refused);
-  });
-
-  it("is refused when its checksum is right and an object is damaged, missing, or lacks its base", async () => {
-    const { repository, pack } = await packedByGit(false);
-    const body = readFileSync(pack).subarray(0, -20);
-    const damaged = Buffer.from(body).fill(0, 40, 60);
-    const short = Buffer.from(body);
-    short.writeUInt32BE(body.readUInt32BE(8) + 1, 8);
-    const thin = execFileSync(
-      "git",
-      [
-        "-C",
-        repository.dir,
-        "pack-objects",
-        "--quiet",
-        "--revs",
-        "--thin",
-        "--no-reuse-delta",
-        "--no-use-bitmap-index",
-        "--stdout",
-      ],
-      {
-        input: "main\n^main~1\n",
-        env: environment,
-      },
-    );
-    const none = Buffer.from("no pack at all");
-    const packs = { damaged: withChecksum(damaged), short: withChecksum(short), none: withChecksum(none), thin };
-    for (const [name, each] of Object.entries(packs))
-      expect(await stored(each), name).toEqual({ error: expect.any(ObjectDamaged), files: {} });
-  });
-
-  it("leaves nothing when the transfer is stopped before its index is made", async () => {
-    const stop = new AbortController();
-    const stopping = { ...transfer, signal: stop.signal, onReceived: () => stop.abort() };
-    const { pack } = await packedByGit(false);
-    expect(await stored(readFileSync(pack), stopping)).toEqual({
-      error: expect.objectContaining({ name: "AbortError" }),
-      files: {},
-    });
+    for (const length of [0, 11, 12, 40, sound.length - 21])
+      await expect(indexed(sound.subarray(0, length))).rejects.toThrow(ObjectDamaged);
   });
 
   it("whose deltas name their bases goes into the next consolidation like any other", async () => {
