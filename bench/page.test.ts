@@ -1,19 +1,26 @@
 import { describe, expect, it } from "vitest";
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { separate, parseBench } from "./options.ts";
-import { pages, partBlock, partNames, withBlocks } from "./page.ts";
+import { evidencePage, partBlock, partNames, readMeasured, summaries, withBlocks } from "./page.ts";
 import { isNamedBy, parts } from "./parts.ts";
+import { loadResult } from "./results.ts";
 import { countsOf } from "./inspector.ts";
 import { minimums } from "./guards.ts";
 import { growthSteps } from "./growth.ts";
-import { replayRate } from "./replay.ts";
 import { withRoom } from "./roomy-build.ts";
 import { windowOf } from "./snapshot.ts";
 
 const page = ["# Speed", "<!-- measured: reads -->", "old", "<!-- /measured -->", "prose stays"].join("\n");
 
-describe("the pages of results", () => {
-  const text = pages.map((file) => readFileSync(file, "utf8")).join("\n");
+const results = join(import.meta.dirname, "results");
+
+const listNumbers = (text: string): readonly number[] =>
+  (text.match(/\b\d[\d,]*(?:\.\d+)?/g) ?? []).map((digits) => Number(digits.replaceAll(",", "")));
+
+describe("the page of results", () => {
+  const text = readFileSync(evidencePage, "utf8");
 
   it("replaces what was measured and keeps what was written", () => {
     const written = withBlocks(page, { reads: "new" });
@@ -33,14 +40,38 @@ describe("the pages of results", () => {
     expect(partBlock("growth", undefined)).toContain("npm run bench -- growth");
   });
 
-  it("has a block for each summary and for every part that can be measured", () => {
-    const blocks = [...text.matchAll(/<!-- measured: ([a-z-]+) -->/g)].map(([, name = ""]) => name);
-    expect(blocks.toSorted()).toEqual(["summary", "waits", ...partNames].toSorted());
+  it("has each summary, as the saved results give it", () => {
+    const texts = summaries(readMeasured(results));
+    const blocks = [...text.matchAll(/<!-- measured: ([a-z-]+) -->/g)].map(([, name]) => name);
+    expect(blocks).toEqual(Object.keys(texts));
+    expect(withBlocks(text, texts)).toBe(text);
+  });
+
+  it("quotes in a part's row only figures of that part's saved result", () => {
+    const rows = [...text.matchAll(/\| ([^|\n]+) \| `([a-z-]+)` \|$/gm)];
+    const quoted = partNames.flatMap((part) =>
+      rows.filter(([, , name]) => name === part).map(([, figures = ""]) => ({ part, figures })),
+    );
+    expect(quoted.length).toBeGreaterThan(10);
+    for (const { part, figures } of quoted) {
+      const saved = listNumbers(partBlock(part, loadResult(results, part)));
+      expect(saved, `${part}: ${figures}`).toEqual(expect.arrayContaining([...listNumbers(figures)]));
+    }
+  });
+
+  it("leaves a part's tables to the command show", { timeout: 120_000 }, () => {
+    const printed = execFileSync(process.execPath, [join(import.meta.dirname, "run.ts"), "show", "failover"], {
+      encoding: "utf8",
+    });
+    expect(printed.trim()).toBe(`## failover\n\n${partBlock("failover", loadResult(results, "failover"))}`);
+  });
+
+  it("has tables for every part that can be measured", () => {
     expect(parts.map(({ name }) => name).toSorted()).toEqual([...partNames].toSorted());
   });
 
   it("names no command that the bench does not take", () => {
-    const known = [...partNames, "page", ...Object.keys(separate)];
+    const known = [...partNames, "page", "show", ...Object.keys(separate)];
     const commands = [...text.matchAll(/npm run bench -- ([^`\n#|]+)/g)].map(([, args = ""]) => args.trim());
     expect(commands.length).toBeGreaterThan(3);
     for (const command of commands) {
@@ -97,10 +128,5 @@ describe("what parts make of what they see", () => {
     const of = (url: string) => ({ url, functions: [{ functionName: "encodeEntry", ranges }] });
     const coverage = { result: [of("file:///x/aetherd.js"), of("node:internal/other")] };
     expect(countsOf(coverage, "aetherd.js", ["encodeEntry", "gone"])).toEqual({ encodeEntry: 3, gone: 0 });
-  });
-
-  it("the replay's rate is read from its line, or is unknown", () => {
-    expect(replayRate(["apply 1/s", "replay, 1,000,000 events      312,345/s (1/s to 2/s)"])).toBe(312_345);
-    expect(replayRate(["apply 1/s"])).toBeNull();
   });
 });

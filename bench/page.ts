@@ -1,9 +1,8 @@
-/** `npm run bench -- page`: writes the measured blocks of the pages in docs/evidence, and the curves, from the results on disk. */
-import { globSync, readFileSync, writeFileSync } from "node:fs";
+/** Saved results as text: each part's tables for `npm run bench -- show`, and the summaries that `page` writes into docs/evidence.md. */
+import { readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { agentsBlock } from "./agents/tables.ts";
 import { auctionsBlock } from "./auctions/tables.ts";
-import { writeCurves } from "./curves.ts";
 import { addressesBlock, namesBlock } from "./names/tables.ts";
 import { networkBlock } from "./network/tables.ts";
 import { postgresBlock } from "./postgres/tables.ts";
@@ -45,10 +44,12 @@ import { volumesBlock } from "./volumes/tables.ts";
 import { fairnessBlock } from "./fairness/tables.ts";
 import { waitsBlock, waitsSummaryBlock } from "./waits/tables.ts";
 
+export const evidencePage = join(import.meta.dirname, "../docs/evidence.md");
+
 const begin = (name: string): string => `<!-- measured: ${name} -->`;
 const end = "<!-- /measured -->";
 
-/** What stands between the markers of each block. A part that has not been measured says so. */
+/** The tables of each part. */
 const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   commits: (data) => pointsBlock(data, true),
   reads: (data) => pointsBlock(data, false),
@@ -109,7 +110,7 @@ function origin({ command, commit, when, tookSeconds, quick, machine }: Saved<un
   return `${made} Machine: ${machine}.`;
 }
 
-/** The block of one part. */
+/** The tables of one part, below the command, commit and machine that they are from. */
 export function partBlock<P extends PartName>(part: P, saved: Saved<Results[P]> | undefined): string {
   if (saved === undefined) return `Not measured yet: \`npm run bench -- ${part}\`.`;
   return [origin(saved), blocks[part](saved.data)].join("\n\n");
@@ -131,22 +132,16 @@ export function readMeasured(folder: string): Measured {
   return Object.fromEntries(partNames.map((part) => [part, loadResult(folder, part)]));
 }
 
-/** Writes the pages from the results in `folder`. */
-export function writePages(folder: string): void {
-  const measured = readMeasured(folder);
-  for (const part of ["commits", "reads"] as const) {
-    const data = measured[part]?.data;
-    if (data !== undefined) for (const file of writeCurves(folder, part, data)) console.error(`wrote ${relative(".", file)}`);
-  }
-  const texts = {
-    summary: summaryBlock(measured),
+export function summaries(measured: Measured): Readonly<Record<string, string>> {
+  return {
     waits: waitsSummaryBlock(measured),
-    ...Object.fromEntries(partNames.map((part) => [part, partBlock(part, measured[part] as never)])),
+    nomad: measured.nomad === undefined ? partBlock("nomad", undefined) : nomadBlock(measured.nomad.data),
+    etcd: summaryBlock(measured),
   };
-  for (const page of pages) {
-    writeFileSync(page, withBlocks(readFileSync(page, "utf8"), texts));
-    console.error(`wrote ${relative(".", page)}`);
-  }
 }
 
-export const pages = globSync(join(import.meta.dirname, "../docs/evidence/{speed,benchmarks/*}.md"));
+/** Writes the page's summaries from the results in `folder`. */
+export function writePage(folder: string): void {
+  writeFileSync(evidencePage, withBlocks(readFileSync(evidencePage, "utf8"), summaries(readMeasured(folder))));
+  console.error(`wrote ${relative(".", evidencePage)}`);
+}

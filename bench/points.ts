@@ -1,6 +1,9 @@
 /**
- * Committed writes, or linearizable reads, at several numbers in flight: rate, latency quantiles and what each member spends.
- * The sides alternate within a round and change places from round to round.
+ * Committed writes, or linearizable reads, at several numbers in flight: rate, latency quantiles and what each member spends. The
+ * sides alternate within a round and change places from round to round.
+ *
+ * Both sides have three members on one disk, mutual TLS, fsync, the same heartbeats and election times, the same values and keys,
+ * and four connections to the leader. Each warms up with a tenth of the requests. Everything else is each side's default.
  */
 import { costsOf, residentMiB } from "./process-costs.ts";
 import type { LoadOptions } from "./load.ts";

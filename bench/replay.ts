@@ -19,13 +19,5 @@ export async function measureReplay({ options }: Stage): Promise<ReplayData> {
     child.once("error", reject);
     child.once("close", (code) => (code === 0 ? resolve(out) : reject(new Error(`${program} ended with ${code}`))));
   });
-  const lines = text.split("\n").filter((line) => line !== "");
-  return { lines, perSecond: replayRate(lines) };
-}
-
-/** The rate of the line that begins with "replay"; null when there is none. */
-export function replayRate(lines: readonly string[]): number | null {
-  const line = lines.find((text) => /^replay\b/i.test(text));
-  const rate = line === undefined ? undefined : /([\d,]+)\/s/.exec(line)?.[1];
-  return rate === undefined ? null : Number(rate.replaceAll(",", ""));
+  return { lines: text.split("\n").filter((line) => line !== "") };
 }

@@ -131,8 +131,6 @@ export interface SnapshotData {
 
 export interface ReplayData {
   readonly lines: readonly string[];
-  /** Events a second of one core; null when the program's output did not say. */
-  readonly perSecond: number | null;
 }
 
 /** Milliseconds, one of each round. */

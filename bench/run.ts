@@ -1,6 +1,6 @@
 /**
  * `npm run bench [-- PART… OPTIONS]`: measures, saves one JSON file per part, and prints the tables. Without a part all of
- * them. `npm run bench -- --help` says what there is. Nothing here is run by the tests.
+ * them. `npm run bench -- --help` says what there is. The tests measure nothing.
  */
 import { join, relative } from "node:path";
 // oxlint-disable-next-line import/no-unassigned-import -- it must run before the parts are loaded
@@ -8,7 +8,7 @@ import "./tools.ts";
 import { builtDaemon, withOwnBuild } from "./builds.ts";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";
-import { partBlock, readMeasured, writePages } from "./page.ts";
+import { partBlock, readMeasured, writePage } from "./page.ts";
 import { summaryBlock } from "./summary.ts";
 import { isNamedBy, parts, type Part } from "./parts.ts";
 import { loadResult, saveResult } from "./results.ts";
@@ -31,7 +31,8 @@ function help(): string {
     "Parts (all, when none is named), and about how long each takes:",
     ...parts.map(({ name, minutes, about }) => row(name, `${minutes} min`, about)),
     row("waits", "", "all parts whose names begin so"),
-    row("page", "", "writes the tables in docs/evidence and the curves from the results, after any parts that are named"),
+    row("show", "", "prints the saved results of the parts that are named, or of all, and measures nothing"),
+    row("page", "", "writes the summaries in docs/evidence.md from the results, after any parts that are named"),
     ...Object.keys(separate).map((name) => row(name, "", `runs bench/${separate[name]?.slice(2)}`)),
     "",
     "Options:",
@@ -54,14 +55,23 @@ async function main(args: readonly string[]): Promise<number> {
   }
   if (!parsed.ok) return usage(parsed.why);
   const { request } = parsed;
-  const words = request.parts.filter((word) => word !== "page");
-  const writesPages = request.parts.includes("page");
+  const words = request.parts.filter((word) => word !== "page" && word !== "show");
+  const writesPage = request.parts.includes("page");
   const unknown = words.filter((word) => !parts.some(({ name }) => isNamedBy(word, name)));
   if (unknown.length > 0) return usage(`there is no part called ${unknown.join(", ")}`);
   const asked = parts.map(({ name }) => name).filter((name) => words.some((word) => isNamedBy(word, name)));
-  const exitCode = writesPages && asked.length === 0 ? 0 : await measure({ ...request, parts: asked }, args);
-  if (writesPages) writePages(request.options.out);
+  const shows = request.parts.includes("show");
+  const measures = !shows && (asked.length > 0 || !writesPage);
+  const exitCode = measures ? await measure({ ...request, parts: asked }, args) : 0;
+  if (shows) show(asked, request.options.out);
+  if (writesPage) writePage(request.options.out);
   return exitCode;
+}
+
+function show(asked: readonly string[], folder: string): void {
+  for (const { name } of parts) {
+    if (asked.length === 0 || asked.includes(name)) console.log(`\n## ${name}\n\n${partBlock(name, loadResult(folder, name))}`);
+  }
 }
 
 function usage(why: string): number {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { GrowthPoint, PartName, PointsData, Results, Saved, SideResult } from "./results.ts";
+import type { PartName, PointsData, Results, Saved, SideResult } from "./results.ts";
 import { markdown } from "./markdown.ts";
 import { costTable, rateTable } from "./table.ts";
-import { growthRatios, summaryBlock, type Measured } from "./summary.ts";
+import { summaryBlock, type Measured } from "./summary.ts";
 
 function side(name: string, perSecond: number, p50: number, p99: number): SideResult {
   const costs = { cpuSeconds: [0.1, 0.3, 0.2], writtenBytes: [256_000, 512_000, 256_000], syncs: [10, 20, 10] };
@@ -32,13 +32,6 @@ function figureOf(m: Measured, what: string): string | undefined {
     ?.split("|")[2]
     ?.trim();
 }
-const point = (entries: number, rows: number, rate: number, p99: number): GrowthPoint => ({
-  entries,
-  rows,
-  perSecond: [rate],
-  p99: [p99],
-  cpuMs: [1],
-});
 
 describe("the summary", () => {
   it("has no figure before anything is measured", () => {
@@ -85,25 +78,6 @@ describe("the summary", () => {
       ],
     });
     expect(figureOf(memory, "resident memory")).toBe("1.67×");
-  });
-
-  it("compares growth only between points that differ in one thing", () => {
-    const grown = [
-      point(10, 10, 100, 10),
-      point(100, 100, 95, 10),
-      point(1_000, 100, 94, 10),
-      point(5_000, 100, 85.5, 10),
-      point(6_000, 1_000, 85.5, 12),
-    ];
-    const { entries, rows } = growthRatios(grown);
-    expect(entries.map(({ rate }) => Number(rate.toFixed(3)))).toEqual([0.989, 0.9]);
-    expect(rows).toEqual([
-      { rate: 0.95, p99: 1 },
-      { rate: 1, p99: 1.2 },
-    ]);
-    const m = measured("growth", { inFlight: 256, points: grown });
-    expect(figureOf(m, "writes/s with more entries")).toBe("0.99× / 0.90×");
-    expect(figureOf(m, "p99 with more rows")).toBe("1.00× / 1.20×");
   });
 });
 

@@ -1,6 +1,6 @@
-/** The summary of the log's benchmarks, beside etcd and by themselves. Pure: from results alone, so that no hand writes a figure. */
+/** The summary of the log's benchmarks beside etcd. Pure: from results alone, so that no hand writes a figure. */
 import { headline, headlinesTable, type Headline } from "./headline.ts";
-import type { GrowthPoint, Results, Saved } from "./results.ts";
+import type { Results, Saved } from "./results.ts";
 import { highest, median, sum } from "./statistics.ts";
 import { whole } from "./markdown.ts";
 import { figure } from "./table.ts";
@@ -14,7 +14,6 @@ export const summaryBlock = (measured: Measured): string =>
       [...costsUnderLoad(measured), ...costsOfRecovery(measured)],
       "times and memory beside etcd's: below 1×, Aether is ahead",
     ),
-    headlinesTable([...overTime(measured), ...ofBackups(measured), ...ofClouds(measured)], "growth, backups and clouds"),
   ].join("\n\n");
 
 const loaded = [64, 256, 1_000];
@@ -36,27 +35,6 @@ function pair<S extends { readonly name: string }>(sides: readonly S[] | undefin
     return side === undefined ? Number.NaN : of(side);
   };
   return value("aether") / value("etcd");
-}
-
-/** Rate and p99 of points that differ in one thing only: each against the first with as many rows, or the one with fewer. */
-export function growthRatios(points: readonly GrowthPoint[]): { entries: Ratio[]; rows: Ratio[] } {
-  const ratio = (from: GrowthPoint, to: GrowthPoint): Ratio => ({
-    rate: median(to.perSecond) / median(from.perSecond),
-    p99: median(to.p99) / median(from.p99),
-  });
-  const entries: Ratio[] = [];
-  const rows: Ratio[] = [];
-  for (const [at, point] of points.entries()) {
-    const first = points.find((each) => each.rows === point.rows);
-    const before = points[at - 1];
-    if (first !== undefined && first !== point) entries.push(ratio(first, point));
-    else if (before !== undefined) rows.push(ratio(before, point));
-  }
-  return { entries, rows };
-}
-interface Ratio {
-  readonly rate: number;
-  readonly p99: number;
 }
 
 function ratesBesideEtcd({ commits, reads }: Measured): Headline[] {
@@ -97,53 +75,5 @@ function costsOfRecovery({ failover, restart, restore }: Measured): Headline[] {
     headline(`restart with ${whole(restart?.data.events ?? 1_000_000)} entries behind → could vote`, firstVote, "×"),
     headline("the same → first linearizable read through it", firstRead, "×"),
     headline(`restore of ${whole(restore?.data.rows ?? 100_000)} rows into an empty cluster`, restored, "×"),
-  ];
-}
-
-function overTime({ growth, snapshot, replay }: Measured): Headline[] {
-  const ofGrowth = Object.entries(growthRatios(growth?.data.points ?? [])).flatMap(([what, steps]) => {
-    const rates = steps.map(({ rate }) => rate);
-    const latencies = steps.map(({ p99 }) => p99);
-    return [
-      headline(`writes/s with more ${what}, against fewer`, rates, "×"),
-      headline(`p99 with more ${what}, against fewer`, latencies, "×"),
-    ];
-  });
-  const sent = snapshot?.data;
-  // A member that never catches up has not been sent the snapshot at any price.
-  const slowdown = sent?.caughtUp ? sent.during.p99 / Math.min(sent.healthy.p99, sent.down.p99) : undefined;
-  const rows = whole(sent?.rows ?? 1_000_000);
-  return [
-    ...ofGrowth,
-    headline(`others' p99 while a member is sent a snapshot of ${rows} rows, against the best p99 before`, slowdown, "×"),
-    headline("events replayed a second, on one core", replay?.data.perSecond ?? undefined),
-  ];
-}
-
-function ofBackups({ backup }: Measured): Headline[] {
-  if (backup === undefined) return [headline("backups", undefined)];
-  const { rows, changes, first, incremental, repository, commits } = backup.data;
-  const [few, all] = incremental;
-  const besideGit = median(first.pacedMs) / median(first.fastImportMs);
-  const size = repository.bytes / repository.gcBytes;
-  return [
-    headline(`time of the first backup of ${whole(rows)} rows of about 600 B, against git fast-import`, besideGit, "×"),
-    headline(`ms for an incremental backup, ${whole(changes)} changed of ${whole(rows)}`, all && median(all.ms)),
-    headline("the same against a tenth of the rows", few && all && median(all.ms) / median(few.ms), "×"),
-    headline(`repository after ${whole(repository.backups)} incremental backups, against its size after git gc`, size, "×"),
-    headline("p99 of commits while a full backup runs, against without", commits.during.p99 / commits.without.p99, "×"),
-  ];
-}
-
-function ofClouds({ clouds }: Measured): Headline[] {
-  const all = clouds?.data.vendors ?? [];
-  const chains = all.map(({ together, alone }) => together.runningMs / alone.runningMs);
-  const listings = all.map(({ pageSize, looks: each }) =>
-    highest(each.map(({ machines, calls }) => calls / Math.ceil(machines / pageSize))),
-  );
-  const names = all.map(({ name }) => name).join(", ");
-  return [
-    headline(`time to create five machines in parallel, against one (${names})`, chains, "×"),
-    headline(`calls to list up to 1,000 machines, against one paged list (${names})`, listings, "×"),
   ];
 }

@@ -1,4 +1,11 @@
-/** The part `agents`, step by step. The method is in docs/evidence/benchmarks/fleet.md. */
+/**
+ * The part `agents`, step by step. Three members serve the shipped agent over loopback TLS. All agents run in this process and
+ * store nothing, so they share the cores with the members.
+ *
+ * The cost of sessions is compared with the floor, a process with nothing but `ws` over mutual TLS that gets as many sessions.
+ * Commits alternate with a cluster that has no agents. The storm kills the leader and cuts every session at once. When this
+ * process uses a whole core then, it sets the storm's length and the lapsed leases, and the members do not.
+ */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

@@ -1,4 +1,8 @@
-/** The part `auctions`, step by step. The method is in docs/evidence/benchmarks/workloads.md. */
+/**
+ * The part `auctions`, step by step, on the cluster of the part `agents`. The nodes bid by the real formula and run nothing. They
+ * are all alike, which is the costly case, because most bids tie. A time runs from the submission until the winner has the
+ * placement in its view. The nodes check for overbooking themselves, against a capacity that is fixed here.
+ */
 import { requireOpenFiles, step } from "../agents/meters.ts";
 import type { BenchOptions } from "../options.ts";
 import type { Stage } from "../stage.ts";

@@ -1,6 +1,11 @@
 /**
  * `node bench/compose/run.ts FOLDER [NAME…]`: imports each Compose project below FOLDER, and compares its blueprint with what
- * `docker-compose config` says. docs/evidence/compose.md has the method.
+ * `docker-compose config` says: images, commands, variables, ports, mounts, networks, dependencies, health checks and limits. No
+ * image runs. Four changes count as equal: port 80 may become a route, a port that is bound to one address becomes private,
+ * `/etc/localtime` and `/etc/timezone` are left out, and the entrances replace a proxy that reads labels.
+ *
+ * bench/results/compose-projects.tsv lists the projects of the recorded run, whose files are not in this repository. Each was
+ * prepared as its instructions say, with env files of our own where it has no example. Supabase's bound files were placeholders.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";

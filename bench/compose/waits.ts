@@ -1,4 +1,8 @@
-/** The part `compose`: a project's start and update, beside Compose and Swarm. The method is in docs/evidence/benchmarks/waits.md. */
+/**
+ * The part `compose`: five services in three levels are started, and then one image is changed. Aether, Compose and Swarm each
+ * have a machine with Docker, and take turns. All check health once a second, and stop the old container first. The project sets
+ * `healthy_for = "0s"`, because Compose trusts the first passed check. A first round pulls the images, and does not count.
+ */
 import { join } from "node:path";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { serveImages } from "../../packages/cli/src/journey/testing/rented/registry.ts";

@@ -1,4 +1,8 @@
-/** The part `deploy`. The method is in docs/evidence/benchmarks/delivery.md. */
+/**
+ * The part `deploy`. Blue-green releases follow each other under load, on three entrances. A switch counts from the time in its
+ * log entry until the last entrance has answered from the new release. Then wrk loads an entrance, a HAProxy without rules, and
+ * one that only adds the forwarding headers, in turns and with the same instance behind them.
+ */
 import { execFileSync } from "node:child_process";
 import { hasHaproxy, Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import type { Stage } from "../stage.ts";

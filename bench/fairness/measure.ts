@@ -1,4 +1,8 @@
-/** The part `fairness`: writes and a failover beside a busy client. The method is in docs/evidence/benchmarks/waits.md. */
+/**
+ * The part `fairness`: writes and a failover beside a busy client. That client declares 4,000 workloads on 100 simulated nodes,
+ * lists them, and searches logs. Meanwhile another client writes through the same member, 20 times a second. One singleton fails
+ * over in the quiet cluster, and another during the declarations.
+ */
 import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { LabelAgent } from "@aether/core/internal/cluster/agent/commands";
 import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";

@@ -1,6 +1,6 @@
 /** The figures of the part `fairness` as markdown. Pure. */
 import { fixed, markdown, whole } from "../markdown.ts";
-import { highest, median, sum } from "../statistics.ts";
+import { median, sum } from "../statistics.ts";
 
 export const roles = ["follower", "leader"] as const;
 export type Role = (typeof roles)[number];
@@ -37,9 +37,6 @@ const medianOf =
 const failoverRatio = (rounds: readonly TrialFigures[]): number =>
   median(rounds.map(({ busyFailoverMs, quietFailoverMs }) => busyFailoverMs / quietFailoverMs));
 
-const worstP99Ms = (rounds: readonly TrialFigures[]): number =>
-  highest((["burst", "lists", "searches"] as const).map((load) => median(rounds.map((trial) => trial[load].p99Ms))));
-
 const countElections = (rounds: readonly TrialFigures[]): number => sum(rounds.map(({ elections }) => elections));
 
 const rows: Readonly<Record<string, Summarise>> = {
@@ -61,20 +58,4 @@ export function fairnessBlock({ trials }: FairnessData): string {
   const columns = Map.groupBy(trials, ({ build, role }) => `${build}, through the ${role}`);
   const lines = Object.entries(rows).map(([what, summarise]) => [what, ...[...columns.values()].map(summarise)]);
   return markdown([["", ...columns.keys()], ...lines]);
-}
-
-/** Each row has its words, the figure of this checkout's build, and those of the other builds. A figure is that of the worse member. */
-export function fairnessHeadlines(data: FairnessData | undefined): readonly (readonly string[])[] {
-  const builds = Map.groupBy(data?.trials ?? [], ({ build }) => build);
-  const row = (what: string, figure: (rounds: readonly TrialFigures[]) => number, format: (value: number) => string) => {
-    const [own, ...others] = Array.from(builds, ([build, trials]) => {
-      const byRole = [...Map.groupBy(trials, ({ role }) => role).values()];
-      return { build, text: format(highest(byRole.map(figure))) };
-    });
-    return [what, own?.text ?? "not measured", others.map(({ build, text }) => `${build}: ${text}`).join("; ")];
-  };
-  return [
-    row("a write during another client's burst, p99", worstP99Ms, (ms) => `${fixed(ms / 1_000, 2)} s`),
-    row("a failover during that burst, against a quiet one", failoverRatio, (ratio) => `${fixed(ratio, 2)}×`),
-  ];
 }

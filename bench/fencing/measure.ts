@@ -1,4 +1,9 @@
-/** The part `fencing`. The method is in docs/evidence/benchmarks/workloads.md. */
+/**
+ * The part `fencing`. In a local cluster with default times, one node of a pool of two runs all its singletons, and dies. The
+ * provider switches it off, and the other node starts them. Then that node dies, with the lease as its only level. A workload is
+ * a shell that serves once it has written a line. The guard against mass fencing is off, because several pools lose a node at
+ * once. The samples of one death share its detection, so p99 is close to the slowest of the few deaths.
+ */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";

@@ -1,4 +1,8 @@
-/** The part `machines`: simulated boxes go from their first call to active. The method is in docs/evidence/benchmarks/fleet.md. */
+/**
+ * The part `machines`: simulated hosts go from their first call to active, 64 at a time. They speak the real install protocol
+ * over TLS, write nothing, and then run the real agent. The cluster is linear if the CPU time for each machine does not grow with
+ * their number.
+ */
 import { hash } from "node:crypto";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";

@@ -1,4 +1,7 @@
-/** The part `addresses`. The method is in docs/evidence/benchmarks/delivery.md. */
+/**
+ * The part `addresses`. wrk asks one nginx from another network namespace, in turns: directly, through a lasting address that the
+ * kernel translates, and through the relay. All share the cores, and the server does almost nothing, so this is the worst case.
+ */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

@@ -1,4 +1,7 @@
-/** The part `names`. The method is in docs/evidence/benchmarks/delivery.md. */
+/**
+ * The part `names`. dnsperf asks a node's resolver and dnsmasq for the same 50 names, in turns. Then an instance is killed, alone
+ * and with its agent stopped, while another node's resolver is asked every 5 ms.
+ */
 import { execFile } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";

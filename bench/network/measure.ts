@@ -1,4 +1,9 @@
-/** The part `network`. The method is in docs/evidence/benchmarks/network.md. */
+/**
+ * The part `network`. The nodes are the agent's own code in namespaces, and no member takes part. wrk asks nginx on each path in
+ * turn, beside a veth and WireGuard that are set up by hand, without a firewall and with their default MTU. A percentage is the
+ * median of the rounds' ratios, and differs by up to 25 points between runs on two cores. Starts take turns between a node that
+ * enforces the private network and one that has it off.
+ */
 import { isOnPath } from "../../scripts/tools/environment.ts";
 import { step } from "../agents/meters.ts";
 import { report, type Stage } from "../stage.ts";

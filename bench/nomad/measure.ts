@@ -1,4 +1,11 @@
-/** The part `nomad`. The method is in docs/evidence/speed.md. */
+/**
+ * The part `nomad`. Three nodes of each side run one after the other, in a network namespace with only loopback, and with each
+ * side's default times. An Aether node is a member and an agent; a Nomad node is a server and a client with `raw_exec`. The
+ * workloads are `sleep`.
+ *
+ * A time runs from the start of the command until the process has written a line. Memory is the PSS of all processes but the
+ * workloads. Both sides update one instance at a time, and a death is SIGKILL of all that belongs to the third node.
+ */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";

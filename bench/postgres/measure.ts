@@ -1,4 +1,7 @@
-/** The part `postgres`. The method is in docs/evidence/benchmarks/delivery.md. */
+/**
+ * The part `postgres`. The template runs on three local nodes, with a writer on each. A planned move is a restart of the primary,
+ * and a death is SIGKILL of all on its node. The figure is the longest time without an acknowledged write.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { nodes, PostgresTrial, until, type Instance } from "@aether/cli/internal/delivery/templates/testing/postgres-trial";
 import type { ServiceShown } from "@aether/core/internal/delivery/discovery/routes";

@@ -1,4 +1,8 @@
-/** The part `rollouts`: what the control plane adds to the time of each wave. The method is in docs/evidence/benchmarks/fleet.md. */
+/**
+ * The part `rollouts`: what the control plane adds to the time of each wave, beside a perfect schedule in which a machine begins
+ * to boot at the instant when another is back. Simulated machines reboot for 30 to 90 s. The rules and controllers run on rows in
+ * memory, and a commit is assumed to take 2 ms. Raft, disks, sessions and workloads are left out.
+ */
 import { hash } from "node:crypto";
 import { RecordAgentContact, ReportAgent } from "@aether/core/internal/cluster/agent/commands";
 import { AgentJoined } from "@aether/core/internal/cluster/agent/events";

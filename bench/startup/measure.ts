@@ -1,4 +1,8 @@
-/** The part `startup`. The method is in docs/evidence/benchmarks/workloads.md. */
+/**
+ * The part `startup`. Aether's time runs from the moment that a node's supervisor gets the placement until the first output is in
+ * the log. Then the same command line runs by hand, on the files that Aether has prepared. The first round loads the image, and
+ * does not count. The container runs in an emulated guest, so only its ratio has a meaning.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,8 @@
-/** The parts `waits-…`: how long a person waits for everyday commands. The method is in docs/evidence/benchmarks/waits.md. */
+/**
+ * The parts `waits-…`: how long a person waits for everyday commands, from the command's start. Deployments and the upgrade use
+ * the example of `aether init` on three local nodes, a process's start uses the clusters of the part `nomad`, and the bootstrap
+ * uses three Debian machines in namespaces. All sides take turns in one run.
+ */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

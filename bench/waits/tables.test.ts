@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import { builtDaemon, withOwnBuild } from "../builds.ts";
-import type { FairnessData, Role } from "../fairness/tables.ts";
 import type { Saved } from "../results.ts";
 import { waitRows, waitsBlock, waitsSummaryBlock, type WaitsData } from "./tables.ts";
 
@@ -13,13 +12,6 @@ const starts: WaitsData = {
   peers: ["Nomad"],
 };
 
-function trial(build: string, role: Role, listsP99Ms: number): FairnessData["trials"][number] {
-  const writes = { medianMs: 5, p99Ms: 50, count: 1 };
-  const burst = { ...writes, declaredMs: 1, placedMs: 1, cpuMs: 1 };
-  const failovers = { quietFailoverMs: 1_000, busyFailoverMs: 1_100 };
-  return { build, role, burst, lists: { ...writes, p99Ms: listsP99Ms }, searches: writes, ...failovers, elections: 0 };
-}
-
 describe("the tables of waits", () => {
   it("have no figure before anything is measured", () => {
     expect(waitsSummaryBlock({})).not.toMatch(/\d s|×|\?/);
@@ -29,14 +21,9 @@ describe("the tables of waits", () => {
     expect(waitsBlock(starts)).toContain("| 0.40 s (0.30 to 0.90) | 0.80 s | 0.50 s |");
   });
 
-  it("divide this build's time by that of each other side", () => {
+  it("divide this build's time by that of each other program", () => {
     const summary = waitsSummaryBlock({ "waits-process": saved(starts) });
-    expect(summary).toContain(`| ${waitRows.process} | 0.40 s | 0.7.0: 0.80 s (0.50×) | Nomad: 0.50 s (0.80×) |`);
-  });
-
-  it("show the worst load through the worse member as a build's fairness", () => {
-    const trials = [trial("Aether", "follower", 10), trial("Aether", "leader", 300), trial("0.7.0", "follower", 8_000)];
-    expect(waitsSummaryBlock({ fairness: saved({ trials }) })).toContain("p99 | 0.30 s | 0.7.0: 8.00 s |");
+    expect(summary).toContain(`| ${waitRows.process} | 0.40 s | Nomad: 0.50 s (0.80×) |`);
   });
 
   it("compare this checkout once, whether --build names it or not", () => {

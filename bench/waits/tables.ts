@@ -1,5 +1,4 @@
-/** The figures of the parts `waits-…` and `compose` as markdown, and the headlines of those and of `fairness`. Pure. */
-import { fairnessHeadlines } from "../fairness/tables.ts";
+/** The figures of the parts `waits-…` and `compose` as markdown, and their summary. Pure. */
 import { fixed, markdown } from "../markdown.ts";
 import { highest, lowest, median } from "../statistics.ts";
 import type { Measured } from "../summary.ts";
@@ -46,26 +45,22 @@ export function waitsBlock(data: WaitsData): string {
 }
 
 function waitHeadline(row: string, data: WaitsData | undefined): readonly string[] {
-  if (data === undefined) return [row, "not measured", "", ""];
-  const [own = "", ...others] = listSides(data);
+  if (data === undefined) return [row, "not measured", ""];
+  const [own = ""] = listSides(data);
   const ownSeconds = median(timesOf(data, row, own));
   const compare = (side: string): string => {
     const seconds = median(timesOf(data, row, side));
     return `${side}: ${formatSeconds(seconds)} s (${fixed(ownSeconds / seconds, 2)}×)`;
   };
-  const builds = others.filter((side) => !data.peers.includes(side));
-  return [row, `${formatSeconds(ownSeconds)} s`, builds.map(compare).join("; "), data.peers.map(compare).join("; ")];
+  return [row, `${formatSeconds(ownSeconds)} s`, data.peers.map(compare).join("; ")];
 }
 
 export const waitsSummaryBlock = (measured: Measured): string =>
   markdown([
-    ["", "Aether", "other builds", "other programs"],
+    ["", "Aether", "other programs"],
     waitHeadline(waitRows.deployment, measured["waits-deployments"]?.data),
     waitHeadline(waitRows.rollback, measured["waits-deployments"]?.data),
     waitHeadline(waitRows.process, measured["waits-process"]?.data),
     waitHeadline(waitRows.newProject, measured.compose?.data),
     waitHeadline(waitRows.newImage, measured.compose?.data),
-    waitHeadline(waitRows.upgrade, measured["waits-upgrade"]?.data),
-    waitHeadline(waitRows.hosts, measured["waits-hosts"]?.data),
-    ...fairnessHeadlines(measured.fairness?.data).map((row) => [...row, ""]),
   ]);

@@ -80,8 +80,6 @@ export const releasedNames = [
   {
     reason: "Coordinates are called x and y everywhere.",
     names: {
-      "bench/chart.test.ts": ["x", "y"],
-      "bench/chart.ts": ["x", "y"],
       "packages/node/page/text/applications.ts": ["x"],
     },
   },

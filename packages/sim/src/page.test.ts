@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { blockOf, runsPage, table, withBlock, writeBlock } from "./page.ts";
+import { blockOf, evidencePage, table, withBlock, writeBlock } from "./page.ts";
 
 const page =
   "# A\n<!-- one begins: made by x -->\nold\n<!-- one ends -->\nbetween\n<!-- two begins: made by y -->\n<!-- two ends -->\nend\n";
@@ -46,7 +46,7 @@ it("a table sets numbers to the right", () => {
   ).toBe("| what | count |\n|---|---:|\n| a | 1,234 |\n| b | 5 |");
 });
 
-it("the page of runs has the blocks that programs write", async () => {
-  const text = await readFile(runsPage, "utf8");
+it("the page of evidence has the blocks that programs write", async () => {
+  const text = await readFile(evidencePage, "utf8");
   for (const name of ["soak", "chaos", "workload-chaos"]) expect(() => blockOf(text, name)).not.toThrow();
 });

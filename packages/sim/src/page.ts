@@ -6,9 +6,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { writeAtomically } from "@aether/system/internal/durable-file";
 
-const docs = join(import.meta.dirname, "../../../docs");
-export const trustPage = join(docs, "evidence/trust.md");
-export const runsPage = join(docs, "evidence/runs.md");
+export const evidencePage = join(import.meta.dirname, "../../../docs/evidence.md");
 
 interface Place {
   /** Where the text between the markers begins and ends. */
@@ -31,7 +29,7 @@ export function blockOf(page: string, name: string): string {
 }
 
 /** Rewrites one block of a page on disk, wholly or not at all. Rejects when the page has no such block. */
-export async function writeBlock(name: string, command: string, text: string, path = runsPage): Promise<void> {
+export async function writeBlock(name: string, command: string, text: string, path = evidencePage): Promise<void> {
   const page = withBlock(await readFile(path, "utf8"), name, command, text);
   await writeAtomically(path, page, { draft: `${path}.${process.pid}` });
 }

@@ -42,8 +42,8 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N]
   --from SEED    the first seed (default: from the time of day, so that every soak tries other seeds)
   --cores N      runs at a time (default: all cores)
   --keep-going   do not end at the first broken run: list the seeds of all
-  --record FILE  add what was simulated to this file (packages/sim/results/soak.json is the one that docs/evidence/runs.md shows)
-  --page         write the table of docs/evidence/runs.md from packages/sim/results/soak.json
+  --record FILE  add what was simulated to this file (packages/sim/results/soak.json is the one that docs/evidence.md shows)
+  --page         write the table of docs/evidence.md from packages/sim/results/soak.json
 exit code: 0 every run was sound, 1 one was not, 2 usage. Ctrl-C ends it in order.
 `;
 /** How often the progress is printed. */

@@ -35,12 +35,10 @@ describe.skipIf(!isOnPath("mdbook"))("the manual as a site (needs mdbook)", { ti
     const small = join(folder, "small");
     const pages = join(checkout, "docs");
     // mdBook wants a page in each folder that book.toml leaves out of the search.
-    for (const name of ["internals", "evidence"]) {
-      mkdirSync(join(pages, name), { recursive: true });
-      writeFileSync(join(pages, name, "x.md"), "# X\n");
-    }
+    mkdirSync(join(pages, "internals"), { recursive: true });
+    writeFileSync(join(pages, "internals", "x.md"), "# X\n");
     writeFileSync(join(checkout, "example.toml"), "");
-    writeFileSync(join(pages, "README.md"), "# Manual\n## Start\n[A](a.md) [I](internals/x.md) [E](evidence/x.md)\n");
+    writeFileSync(join(pages, "README.md"), "# Manual\n## Start\n[A](a.md) [I](internals/x.md)\n");
     writeFileSync(join(pages, "a.md"), "# A\n[up](README.md#start) [b](b.md) [c](README.md#c) [file](../example.toml)\n");
     buildSite(checkout, small);
     const broken = listBrokenLinks(small).map((line) => line.replaceAll("docs/", ""));

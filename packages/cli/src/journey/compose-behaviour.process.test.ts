@@ -1,4 +1,4 @@
-/** Small Compose projects under `docker compose up`, and under Aether with each engine. See docs/evidence/compose.md. */
+/** Small Compose projects under `docker compose up`, and under Aether with each engine. See docs/evidence.md#compose. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { dnsProxyFlag } from "@aether/node/internal/agent/delivery/dns/proxy/table";

@@ -43,5 +43,5 @@ it("each key that the conversion asks for, or leaves out by name, appears in a p
 it("the manual has a row for each difference that the comparison allows, and the number of projects", () => {
   const page = readPage("guides/delivery/compose-differences.md");
   expect(knownDifferences.filter(({ row }) => !page.includes(`\n| ${row} |`))).toEqual([]);
-  expect(readPage("evidence/compose.md")).toContain(`${readProjects().length} small projects`);
+  expect(readPage("evidence.md")).toContain(`${readProjects().length} small projects`);
 });

@@ -28,7 +28,7 @@ const usage = `usage: npm run chaos -- --minutes M [--members 3,5] [--seed N] [-
   --rate HZ         SIGKILLs and SIGSTOPs a second each (default: drawn from ${rateRange.join("-")} for each round)
   --round S         seconds of faults in a round (default 45)
   --floor N         operations a second that must be acknowledged before the first fault (default 100)
-  --page            write the table in docs/evidence/runs.md; without --workloads also packages/sim/results/chaos.json
+  --page            write the summary in docs/evidence.md; without --workloads also packages/sim/results/chaos.json
 The seed decides the schedule of faults. Processes do not replay bit for bit: a seed that found something may need several tries.
 exit code: 0 every round was sound, 1 one was broken, 2 usage, 3 too little load in a round to say anything
 `;

@@ -1,4 +1,4 @@
-/** Reports the results of chaos runs: a line for each round, results/chaos.json, and the table in docs/evidence/runs.md. */
+/** Reports the results of chaos runs: a line for each round, results/chaos.json, and the table in docs/evidence.md. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { table, writeBlock } from "../page.ts";
@@ -7,9 +7,11 @@ import type { RoundReport } from "./round.ts";
 
 const recordFile = join(import.meta.dirname, "../../results/chaos.json");
 
+const isInjectedFault = (name: string): boolean => name.startsWith("faults.") && name !== "faults.missed";
+
 export function formatRound(r: RoundReport): string {
   const { seed, members, verdict, warmPerS, counts, tookMs } = r;
-  const faults = Object.entries(counts).filter(([name]) => name.startsWith("faults.") && name !== "faults.missed");
+  const faults = Object.entries(counts).filter(([name]) => isInjectedFault(name));
   const happened = faults.map(([name, count]) => `${name.slice("faults.".length)} ${count}`).join(", ");
   const parts = [
     `${verdict.toUpperCase()} seed ${seed}, ${members} members, ${(tookMs / 1_000).toFixed(0)} s`,
@@ -49,30 +51,20 @@ export function sumRounds(reports: readonly RoundReport[], members: number): Tot
   };
 }
 
-/** A row for everything counted, a column for each size of cluster. */
+const countFaults = ({ counts }: Totals): number =>
+  Object.entries(counts)
+    .filter(([name]) => isInjectedFault(name))
+    .reduce((sum, [, count]) => sum + count, 0);
+
+/** A column for each size of cluster. The record has the count of each kind of fault. */
 export function renderTable(totals: readonly Totals[]): string {
   const row = (what: string, of: (t: Totals) => number): readonly (string | number)[] => [what, ...totals.map(of)];
-  const named = (prefix: string): readonly string[] => [
-    ...new Set(totals.flatMap(({ counts }) => Object.keys(counts).filter((name) => name.startsWith(prefix)))),
-  ];
-  const faults = named("faults.")
-    .filter((name) => name !== "faults.missed")
-    .toSorted()
-    .map((name) => row(name.slice("faults.".length), ({ counts }) => counts[name] ?? 0));
-  const counted = (what: string, name: string) => row(what, ({ counts }) => counts[name] ?? 0);
   const rows = [
     row("rounds", ({ rounds }) => rounds),
-    row("… sound", ({ sound }) => sound),
-    row("… inconclusive (too little load, or not formed in time)", ({ inconclusive }) => inconclusive),
-    row("… broken", ({ broken }) => broken),
-    row("minutes", ({ minutes }) => minutes),
-    ...faults,
-    counted("connections broken on the way", "links.broken"),
-    counted("bytes swallowed", "links.swallowedBytes"),
-    counted("operations acknowledged", "clients.acknowledged"),
-    counted("… answered from memory to a retry", "clients.replayed"),
-    counted("… left open, judged by the log", "clients.open"),
-    counted("entries that watchers saw", "watch.entries"),
+    row("rounds that broke a rule", ({ broken }) => broken),
+    row("rounds with too little load to tell", ({ inconclusive }) => inconclusive),
+    row("faults injected", countFaults),
+    row("operations acknowledged", ({ counts }) => counts["clients.acknowledged"] ?? 0),
   ];
   return table(["", ...totals.map(({ members }) => `${members} members`)], rows);
 }
@@ -94,6 +86,5 @@ export async function writeRecord(reports: readonly RoundReport[], command: stri
     recordFile,
     `${JSON.stringify({ command, made: new Date().toISOString(), commit, machine, totals, rounds }, null, 2)}\n`,
   );
-  const origin = `At commit ${commit}, ${machine}.`;
-  await writeBlock("chaos", command, `${origin}\n\n${renderTable(totals)}`);
+  await writeBlock("chaos", command, renderTable(totals));
 }

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { blockOf, trustPage } from "../page.ts";
+import { blockOf, evidencePage } from "../page.ts";
 import { type Copy, makeCopy, mutantsFolder, root } from "./copy.ts";
 import { mutate, parseMutant, readMutants } from "./patch.ts";
 import { knownFirst, merged, mutantsTable, renderPage, readRecord, type Result } from "./record.ts";
@@ -29,7 +29,7 @@ describe("the mutants", () => {
   it("have their results in the record and on the page", () => {
     const record = readRecord();
     expect(record.filter(({ name }) => !mutants.some((mutant) => mutant.name === name))).toEqual([]);
-    expect(blockOf(readFileSync(trustPage, "utf8"), "mutants")).toBe(renderPage(record).trim());
+    expect(blockOf(readFileSync(evidencePage, "utf8"), "mutants")).toBe(renderPage(record).trim());
   });
 
   it("have their recorded results printed by --results", { timeout: 120_000 }, () => {

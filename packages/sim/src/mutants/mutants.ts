@@ -34,8 +34,8 @@ const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profi
   --profiles NAMES  of these seeds only those whose runs dwell on such things (elections, slowDisks, overwrites, ...)
   --short           mutants of a profile are tried in the short form of --everything instead; not with --record
   --cores N         mutants at a time (default: all cores)
-  --record          keep the results in packages/sim/results/mutants.json and show them in docs/evidence/trust.md
-  --page            show what is recorded in docs/evidence/trust.md and end
+  --record          keep the results in packages/sim/results/mutants.json and show them in docs/evidence.md
+  --page            show what is recorded in docs/evidence.md and end
   --list            print what there is and end
   --results         print the recorded results and end: for each mutant the rule that it breaks, a seed, and what notices
 exit code: 0 every mutant was caught or is excused, 1 one was not, 2 usage

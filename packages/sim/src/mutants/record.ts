@@ -1,8 +1,8 @@
-/** What came of each mutant, kept in packages/sim/results/mutants.json and shown in docs/evidence/trust.md. */
+/** What came of each mutant, kept in packages/sim/results/mutants.json and shown in docs/evidence.md. */
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { writeAtomically } from "@aether/system/internal/durable-file";
-import { table, trustPage, writeBlock } from "../page.ts";
+import { table, writeBlock } from "../page.ts";
 import { root } from "./copy.ts";
 import type { Mutant } from "./patch.ts";
 import type { Outcome } from "./trial.ts";
@@ -77,10 +77,10 @@ export function merged(old: readonly Result[], results: readonly Result[], mutan
 export async function writeRecord(results: readonly Result[], path = recordFile): Promise<void> {
   mkdirSync(dirname(path), { recursive: true });
   await writeAtomically(path, `${JSON.stringify(results, null, 2)}\n`);
-  await writeBlock("mutants", command, renderPage(results), trustPage);
+  await writeBlock("mutants", command, renderPage(results));
 }
 
-/** The counts, as they stand in docs/evidence/trust.md. */
+/** The counts, as they stand in docs/evidence.md. */
 export function renderPage(results: readonly Result[]): string {
   if (results.length === 0) return "No run is recorded yet.";
   const caught = results.filter(({ how }) => how === "caught");

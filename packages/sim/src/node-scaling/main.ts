@@ -1,4 +1,7 @@
-/** Prints the table of docs/evidence/node-scaling.md: `npm run sim:scaling -- [--days 7] [--seeds 1,2] [--shapes daily]`. */
+/**
+ * `npm run sim:scaling -- [--days 7] [--seeds 1,2] [--shapes daily]` replays a week of demand on the shipped rules, with a modelled vendor.
+ * It compares their machine hours with hindsight, which knows the week and repacks at no cost, and with fixed thresholds of memory.
+ */
 import { parseArgs } from "node:util";
 import { generateDemand, shapes } from "./demand.ts";
 import { replay } from "./replay.ts";

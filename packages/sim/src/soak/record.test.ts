@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { blockOf, runsPage } from "../page.ts";
+import { blockOf, evidencePage } from "../page.ts";
 import { putRecord, readRecords, type SoakRecord, soakPage } from "./record.ts";
 import { Soak } from "./soak.ts";
 
@@ -18,7 +18,7 @@ const record = (run: string, runs: number): SoakRecord => ({
   steps: 10,
   wallS: 60,
   cpuS: 120,
-  counts: { "faults.crashes": 2, "faults.steps": 9, "faults.meteors": 1, "clients.done": 5 },
+  counts: { "faults.crashes": 2, "clients.done": 5 },
 });
 
 describe("records of soaks", () => {
@@ -38,17 +38,16 @@ describe("records of soaks", () => {
     expect(await readdir(folder)).toEqual(["soak.json"]);
   });
 
-  it("are shown as sums, faults without a name of their own included", () => {
+  it("are shown as sums", () => {
     const page = soakPage([record("a", 1_000), record("b", 234)]);
     expect(page).toContain("| runs | 1,234 |");
     expect(page).toContain("| hours of virtual time | 2 |");
     expect(page).toMatch(/\| crashes of a process.* \| 4 \|/);
-    expect(page).toContain("| meteors | 2 |");
-    expect(page).not.toContain("steps");
+    expect(page).toContain("| client requests | 10 |");
   });
 
-  it("fit what docs/evidence/runs.md says", async () => {
-    expect(blockOf(await readFile(runsPage, "utf8"), "soak")).toBe(soakPage(await readRecords()));
+  it("fit what docs/evidence.md says", async () => {
+    expect(blockOf(await readFile(evidencePage, "utf8"), "soak")).toBe(soakPage(await readRecords()));
   });
 });
 

@@ -1,4 +1,4 @@
-/** 5,000 real uplinks in virtual time, against members whose handshakes cost what docs/evidence/benchmarks/fleet.md has measured. */
+/** 5,000 real uplinks in virtual time, against members whose handshakes cost what the benchmark `agents` has measured. */
 import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { beatMs, giveWayMs, leaseMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";

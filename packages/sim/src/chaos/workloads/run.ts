@@ -1,6 +1,5 @@
-/** `npm run chaos -- --workloads`: round after round, and their table in docs/evidence/runs.md. */
-import { table, writeBlock } from "../../page.ts";
-import { machineLine } from "../../soak/record.ts";
+/** `npm run chaos -- --workloads`: round after round, and their verdict in docs/evidence.md. */
+import { writeBlock } from "../../page.ts";
 import { drawPlan } from "./plan.ts";
 import { Round, type Report } from "./round.ts";
 
@@ -45,27 +44,22 @@ export async function runWorkloadChaos(o: WorkloadOptions, command: string, comm
   if (isInterrupted) return 130;
   const passed = reports.filter(({ findings }) => findings.length === 0).length;
   const summary = `${passed} of ${reports.length} rounds were sound`;
-  const origin = `At commit ${commit}, ${machineLine()}.`;
-  if (o.page)
-    await writeBlock("workload-chaos", command, `${origin}\n\n${table(["", "times"], buildRows(reports))}\n\n${summary}.`);
+  if (o.page) await writeBlock("workload-chaos", command, `At commit ${commit.slice(0, 9)}, ${summary}.`);
   print(summary);
   return passed === reports.length ? 0 : 1;
 }
 
 function tell(seed: number, report: Report, tookMs: number): void {
   const { findings, kept } = report;
-  const counts = buildRows([report]).map((row) => row.join(": "));
+  const counts = formatCounts(report);
   print(`${kept === null ? "SOUND" : "BROKEN"} seed ${seed}, ${Math.round(tookMs / 1_000)} s; ${counts.join("; ")}`);
   for (const finding of findings) print(`BROKEN ${finding}`);
   if (kept !== null) print(`logs: ${kept}\nthe same faults again: npm run chaos -- --workloads --minutes 0.1 --seed ${seed}`);
 }
 
-/** One row for each group of counts. */
-function buildRows(reports: readonly Report[]): readonly (readonly string[])[] {
-  const keys = [...new Set(reports.flatMap(({ counts }) => Object.keys(counts)))].toSorted();
-  const total = (key: string): string => reports.reduce((sum, { counts }) => sum + (counts[key] ?? 0), 0).toLocaleString("en");
-  return [...Map.groupBy(keys, (key) => key.split(": ")[0]!)].map(([group, own]) => [
-    group,
-    own.map((key) => `${key.split(": ")[1]} ${total(key)}`).join(", "),
-  ]);
+/** One text for each group of counts. A count's key is "GROUP: NAME". */
+function formatCounts({ counts }: Report): readonly string[] {
+  const formatCount = (key: string): string => `${key.split(": ")[1]} ${counts[key]?.toLocaleString("en")}`;
+  const groups = Map.groupBy(Object.keys(counts).toSorted(), (key) => key.split(": ")[0]);
+  return Array.from(groups, ([group, keys]) => `${group}: ${keys.map(formatCount).join(", ")}`);
 }
