@@ -145,9 +145,11 @@ export interface ReleaseAct extends Act {
   readonly services: readonly (ServiceShown & { readonly deployment: DeploymentSummary })[];
 }
 
-/** The releases that are under way, and the newest. The deployments of one request are one act. */
+/** The releases that are under way, and the newest. The deployments of one request are one act. An untried one begins at the start. */
 export function listReleaseActs(all: readonly ServiceShown[]): readonly ReleaseAct[] {
-  const deployed = all.flatMap(({ deployment, ...service }) => (deployment === null ? [] : { ...service, deployment }));
+  const deployed = all.flatMap(({ deployment, ...service }) =>
+    deployment === null || deployment.isUntried ? [] : { ...service, deployment },
+  );
   const newestFirst = deployed.toSorted((a, b) => b.deployment.requestedAt - a.deployment.requestedAt);
   const requests = Map.groupBy(newestFirst, ({ deployment }) => deployment.requestedAt);
   return Array.from(requests.values(), describeRelease).filter(({ state }, place) => place === 0 || state === "running");

@@ -179,20 +179,13 @@ function Details({ application }: { readonly application: Application }) {
 function Condition({ service }: { readonly service: ServiceShown }) {
   const { state, trouble, failing, deployment } = service;
   const name = nameInApplication(service);
-  const details = <ThingLink thing={`deployment/${deployment?.id}`}>Open the deployment</ThingLink>;
   if (deployment?.isUntried)
     return (
       <Callout
         tone="idle"
         text={`Release ${deployment.release} of ${name} is not tried yet. Start tries it, and rolls it back if it fails.`}
       >
-        {details}
-      </Callout>
-    );
-  if (state === "empty" && deployment !== null)
-    return (
-      <Callout tone="bad" text={`${name} was not released: ${deployment.reason}`}>
-        {details}
+        <ThingLink thing={`deployment/${deployment.id}`}>Open the deployment</ThingLink>
       </Callout>
     );
   if (failing !== undefined)

@@ -108,7 +108,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     const answers = { Name: "blog", "CPU cores": "0.05", Memory: "128MiB", "Public host name": "blog.localhost" };
     for (const [label, text] of Object.entries(answers)) await field(label).fill(text);
     await apply("echo no such theme; exit 1");
-    await tab.sees(/blog was not released: .*crashed/, tab.page.locator(".callout"));
+    await tab.sees(/Release of blog has failed.*rolled back: .*crashed/);
     expect(await tab.barriers()).toEqual([]);
     await tab.link("Edit and try again").click();
     await expect.poll(() => field("Command").inputValue()).toBe("echo no such theme; exit 1");

@@ -116,11 +116,11 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
     await desk.aether("backup create").catch(String);
     await tab.goTo("#/backups");
     await tab.sees(`${remote.url}backup.git`);
-    await tab.sees(/The last push failed: .*503/);
+    await tab.sees(/last push failed: .*503/);
     await tab.keep("remote");
     isRemoteDown = false;
     await desk.aether("backup push");
-    await tab.page.getByText("The last push failed").waitFor({ state: "detached" });
+    await tab.page.getByText("last push failed").waitFor({ state: "detached" });
     await tab.page.getByRole("cell", { name: "yes", exact: true }).first().waitFor();
   });
 

@@ -100,7 +100,7 @@ for (const [name, path, open] of browsers)
       await row("Services", /^api/).getByRole("button", { name: "Scale…" }).click();
       await dialog().locator("input:focus").waitFor();
       await tab.page.keyboard.type("3");
-      expect(await dialog().locator(".same code").innerText()).toBe("aether app scale api --instances 3");
+      expect(await dialog().locator(".same code").innerText()).toBe("aether app scale guestbook/api --instances 3");
       await tab.confirm("Scale");
       await tab.sees("3 of 3", row("Services", /^api/));
     });

@@ -30,7 +30,7 @@ export function ReleaseLine({ of: act, application }: { readonly of: ReleaseAct;
     <ActLine of={act} serves={{ application }}>
       <ThingLink thing={`deployment/${act.id}`}>Details</ThingLink>
       {act.state === "succeeded" && only?.previous != null && (
-        <GoBack label="Undo the release" name={only.name} previous={only.previous} />
+        <GoBack label="Undo the release" service={only} previous={only.previous} />
       )}
     </ActLine>
   );

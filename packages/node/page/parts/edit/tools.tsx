@@ -1,6 +1,7 @@
 /** The buttons that change workloads and applications, for the slots of their views. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { describeLeftUsers, listUsersFirst } from "@aether/core/internal/delivery/application/removal";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useState } from "preact/hooks";
 import { call, failure, request } from "../../data/api.ts";
@@ -252,30 +253,32 @@ function Removal({ name, services, chosen }: RemovalProps) {
   );
 }
 
-export function ServiceTools({ service: { name, total, previous, state: phase } }: Slots["service.tools"]) {
+export function ServiceTools({ service }: Slots["service.tools"]) {
+  const { total, previous, state: phase } = service;
   if (phase === "removing") return null;
   return (
     <>
-      <ScaleService name={name} total={total} />
-      {previous !== null && phase !== "deploying" && <GoBack name={name} previous={previous} />}
+      <ScaleService service={service} total={total} />
+      {previous !== null && phase !== "deploying" && <GoBack service={service} previous={previous} />}
     </>
   );
 }
 
-export function ScaleService({ name, total }: { readonly name: string; readonly total: number }) {
+export function ScaleService({ service, total }: { readonly service: ServiceShown; readonly total: number }) {
+  const { name: id, fullName: name = id } = service;
   const sizeOf = ({ count = String(total) }: Answers) => ({ total: Number(count), floor: Number(count), cause: "set by hand" });
-  const scaling = (answers: Answers) => [{ type: "ScaleService", id: name, ...sizeOf(answers) }];
+  const scaling = (answers: Answers) => [{ type: "ScaleService", id, ...sizeOf(answers) }];
   const run = async (answers: Answers): Promise<void> => {
     const consent = await requireConsent(scaling(answers), answers);
     const body = { ...sizeOf(answers), ...consent, ...(answers["reason"] && { cause: answers["reason"] }) };
-    await request(apiPaths.applications.scale(name), { method: "POST", body });
+    await request(apiPaths.applications.scale(id), { method: "POST", body });
   };
   return (
     <Action
-      id={`scale ${name}`}
+      id={`scale ${id}`}
       label="Scale"
       command={({ count, reason }) => aether`app scale ${name} --instances ${count} --reason ${reason}`}
-      path={apiPaths.applications.scale(name)}
+      path={apiPaths.applications.scale(id)}
       run={run}
       question={`Scale ${name}`}
       done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
@@ -301,22 +304,23 @@ export function ScaleService({ name, total }: { readonly name: string; readonly 
 }
 
 interface GoBackProps {
-  readonly name: string;
+  readonly service: ServiceShown;
   readonly previous: number;
   readonly label?: string;
 }
 
-export function GoBack({ name, previous, label = "Go back" }: GoBackProps) {
-  const reverting = ({ to }: Answers) => [{ type: "RevertService", id: name, to: Number(to ?? previous) }];
+export function GoBack({ service, previous, label = "Go back" }: GoBackProps) {
+  const { name: id, fullName: name = id } = service;
+  const reverting = ({ to }: Answers) => [{ type: "RevertService", id, to: Number(to ?? previous) }];
   const run = async (answers: Answers): Promise<void> => {
     const consent = await requireConsent(reverting(answers), answers);
-    await request(apiPaths.applications.revert(name), { method: "POST", body: { to: Number(answers["to"]), ...consent } });
+    await request(apiPaths.applications.revert(id), { method: "POST", body: { to: Number(answers["to"]), ...consent } });
   };
   return (
     <Action
       label={label}
       command={({ to, agreed }) => aether`app rollback ${name} --to ${to} --confirm-volume ${agreed}`}
-      path={apiPaths.applications.revert(name)}
+      path={apiPaths.applications.revert(id)}
       run={run}
       question={`Return ${name} to an earlier release?`}
       done={({ to }) => `${name} returns to release ${to}.`}

@@ -63,12 +63,12 @@ function RollBack(named: Call) {
   if (to === undefined && service.state === "deploying" && deployment !== null && deployment.state !== "draining")
     return <Steering id={deployment.id} verbs={["rollback"]} />;
   const release = to ?? previous;
-  return release === null ? null : <GoBack name={named.id} previous={release} />;
+  return release === null ? null : <GoBack service={service} previous={release} />;
 }
 
 function Scale(named: Call) {
   const service = useService(named);
-  return service && <ScaleService name={named.id} total={numberIn(named.flags.get("instances")) ?? service.total} />;
+  return service && <ScaleService service={service} total={numberIn(named.flags.get("instances")) ?? service.total} />;
 }
 
 function ScaleAlone({ id, flags }: Call) {
