@@ -19,7 +19,7 @@ interface ServiceStopsProps {
 const isStopped = ({ state }: ServiceShown): boolean => state === "stopped" || state === "stopping";
 
 export function ServiceStops({ scope, id, services: all }: ServiceStopsProps) {
-  const services = all.filter(({ state }) => state !== "removing");
+  const services = all.filter(({ state }) => state !== "removing" && state !== "empty");
   const name = scope === "Service" ? (services[0]?.fullName ?? id) : id;
   const running = services.filter((service) => !isStopped(service));
   const hasStops = running.length < services.length || services.some(({ stoppedInstances }) => stoppedInstances !== undefined);
@@ -64,17 +64,6 @@ export function ServiceStops({ scope, id, services: all }: ServiceStopsProps) {
     </>
   );
 }
-
-/** `id` is the service's. */
-export const EndMaintenance = ({ id, name }: { readonly id: string; readonly name: string }) => (
-  <Action
-    label="End maintenance"
-    command={aether`ingress maintenance off ${name}`}
-    path={apiPaths.routings.endMaintenance(id)}
-    method="DELETE"
-    done={`The maintenance of ${name} has ended.`}
-  />
-);
 
 function BelowMinimum({ service, left }: { readonly service: ServiceShown; readonly left: number }) {
   const { name, fullName = name, minAvailable = 0 } = service;

@@ -147,12 +147,15 @@ export interface ReleaseAct extends Act {
 
 /** The releases that are under way, and the newest. The deployments of one request are one act. An untried one begins at the start. */
 export function listReleaseActs(all: readonly ServiceShown[]): readonly ReleaseAct[] {
-  const deployed = all.flatMap(({ deployment, ...service }) =>
-    deployment === null || deployment.isUntried ? [] : { ...service, deployment },
-  );
+  const deployed = all.flatMap(({ deployment, ...service }) => (deployment === null ? [] : { ...service, deployment }));
   const newestFirst = deployed.toSorted((a, b) => b.deployment.requestedAt - a.deployment.requestedAt);
   const requests = Map.groupBy(newestFirst, ({ deployment }) => deployment.requestedAt);
-  return Array.from(requests.values(), describeRelease).filter(({ state }, place) => place === 0 || state === "running");
+  return [...requests.values()].flatMap((services, place) => {
+    const tried = services.filter(({ deployment }) => !deployment.isUntried);
+    if (tried.length === 0) return [];
+    const act = describeRelease(tried);
+    return place === 0 || act.state === "running" ? act : [];
+  });
 }
 
 function describeRelease(services: ReleaseAct["services"]): ReleaseAct {

@@ -33,7 +33,7 @@ import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 import { cut, shareText } from "../text/words.ts";
 import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
-import { EndMaintenance, ServiceStops } from "../parts/stops.tsx";
+import { ServiceStops } from "../parts/stops.tsx";
 import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
 export const view: View = { List: Applications, One: OneApplication, search };
@@ -136,18 +136,14 @@ function Details({ application }: { readonly application: Application }) {
   return (
     <>
       <ApplicationActs application={application} />
-      <FindingsAbout things={things} />
-      <WhyCard thing={`app/${name}`} />
       {application.outages.map(({ id, name: service, why }) => (
         <Callout key={id} tone="bad" text={`${service} does not serve: ${why}.`} />
       ))}
-      {services
-        .filter((one) => one.isInMaintenance)
-        .map((one) => (
-          <Callout key={one.name} tone="warn" text={`${nameInApplication(one)} is in maintenance: visitors get 503.`}>
-            <EndMaintenance id={one.name} name={one.fullName ?? one.name} />
-          </Callout>
-        ))}
+      {services.map((one) => (
+        <Untried key={one.name} service={one} />
+      ))}
+      <FindingsAbout things={things} />
+      <WhyCard thing={`app/${name}`} />
       {services.map((one) => (
         <Condition key={one.name} service={one} />
       ))}
@@ -166,7 +162,7 @@ function Details({ application }: { readonly application: Application }) {
         />
       </div>
       {routed.length > 0 && !isPast() && <Traffic services={routed} />}
-      <Services services={services} />
+      <Services application={application} />
       <Graph application={application} />
       {jobs.length > 0 && <Jobs jobs={jobs} />}
       {expiresAt === undefined && <ApplicationBackups name={name} />}
@@ -176,18 +172,20 @@ function Details({ application }: { readonly application: Application }) {
   );
 }
 
+function Untried({ service }: { readonly service: ServiceShown }) {
+  const { deployment } = service;
+  if (!deployment?.isUntried) return null;
+  const release = `Release ${deployment.release} of ${nameInApplication(service)}`;
+  return (
+    <Callout tone="warn" text={`${release} is not tried yet. Start tries it, and rolls it back if it fails.`}>
+      <ThingLink thing={`deployment/${deployment.id}`}>Open the deployment</ThingLink>
+    </Callout>
+  );
+}
+
 function Condition({ service }: { readonly service: ServiceShown }) {
-  const { state, trouble, failing, deployment } = service;
+  const { state, trouble, failing } = service;
   const name = nameInApplication(service);
-  if (deployment?.isUntried)
-    return (
-      <Callout
-        tone="idle"
-        text={`Release ${deployment.release} of ${name} is not tried yet. Start tries it, and rolls it back if it fails.`}
-      >
-        <ThingLink thing={`deployment/${deployment.id}`}>Open the deployment</ThingLink>
-      </Callout>
-    );
   if (failing !== undefined)
     return (
       <>
@@ -200,7 +198,7 @@ function Condition({ service }: { readonly service: ServiceShown }) {
   return <Callout tone={toneOf(shown)} text={`${name} is ${shown}: ${trouble}`} />;
 }
 
-const Services = ({ services }: { readonly services: readonly ServiceShown[] }) => (
+const Services = ({ application: { services, outages } }: { readonly application: Application }) => (
   <Card title="Services">
     <Table
       label="Services"
@@ -218,7 +216,7 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
               <ServiceState of={stateOfService(one)} />
             </ThingLink>
           ) : (
-            <ServiceState of={stateOfService(one)} />
+            <ServiceState of={outages.some(({ id }) => id === one.name) ? "down" : stateOfService(one)} />
           ),
         Ready: ({ ready, total, stoppedInstances }) =>
           `${ready} of ${total}${stoppedInstances ? `, ${stoppedInstances.length} stopped` : ""}`,

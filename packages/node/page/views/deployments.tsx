@@ -174,8 +174,9 @@ export function Deployment({ id }: { readonly id: string }) {
 function offeredVerbs({ deployment, judgement }: EvaluatedDeployment): readonly Verb[] {
   const isJudgedWorse = deployment.judgement?.verdict === "worse" || judgement?.verdict === "worse";
   const needsForce = isJudgedWorse || deployment.isSuspended === true;
-  const withheld = [needsForce && "promote", deployment.isUntried && "pause"];
-  return allowedVerbs(deployment).filter((verb) => !withheld.includes(verb));
+  // Completing a release that has never run would take its way back.
+  if (deployment.isUntried) return ["rollback"];
+  return allowedVerbs(deployment).filter((verb) => verb !== "promote" || !needsForce);
 }
 
 /** The member sets `rollsBackAt` while something keeps the candidate's instances from starting, and for some suspensions. */
@@ -238,7 +239,7 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
         {/* A deployment that was taken back is at no step, and one at "100%" would look complete. */}
         {!isTakenBack && !deployment.isUntried && <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />}
       </div>
-      {deployment.instances && <Instances of={deployment.instances} />}
+      {deployment.instances && !deployment.isUntried && <Instances of={deployment.instances} />}
       <div class={deployment.isUntried ? undefined : "columns"}>
         <Sides deployment={deployment} judgement={judgement} />
         <Card title="Timeline">

@@ -12,7 +12,6 @@ import { Action } from "../parts/action.tsx";
 import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { rowTools } from "../parts/guards.tsx";
 import { NodeLink } from "../parts/instances.tsx";
-import { EndMaintenance } from "../parts/stops.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
@@ -137,7 +136,16 @@ function RouteTable() {
 
 function MaintenanceSwitch({ routing }: { readonly routing: RoutingShown }) {
   const { service, fullName: name = service, maintenance } = routing;
-  if (maintenance !== undefined) return <EndMaintenance id={service} name={name} />;
+  if (maintenance !== undefined)
+    return (
+      <Action
+        label="End maintenance"
+        command={aether`ingress maintenance off ${name}`}
+        path={apiPaths.routings.endMaintenance(service)}
+        method="DELETE"
+        done={`The maintenance of ${name} has ended.`}
+      />
+    );
   return (
     <Action
       label="Maintenance"

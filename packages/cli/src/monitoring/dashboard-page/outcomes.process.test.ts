@@ -65,7 +65,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.goTo("#/applications/shop");
     await tab.sees("in maintenance", headingState());
     expect(await tab.barriers()).toEqual([]);
-    await tab.button("End maintenance").click();
+    await desk.aether("ingress maintenance off shop/web");
     await tab.sees("serves", headingState());
   });
 
@@ -84,6 +84,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     expect(deployed).toMatch(/db\.2 is not tried yet.*\n.*aether app start shop\/db/);
     await tab.sees("Release 2 of db is not tried yet");
     await tab.sees(/db\.2.*not tried yet/, tab.region("Releases"));
+    expect(await tab.page.locator("main").innerText()).not.toContain("has succeeded");
     await tab.keep("untried");
     await tab.link("Open the deployment").click();
     await tab.sees("not tried yet", headingState());
