@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -19,7 +19,6 @@ import {
   startSshd,
 } from "@aether/node/internal/agent/storage/backup/testing/servers";
 import { FakeRedfish } from "@aether/node/internal/fencing/devices/redfish/testing/fake-redfish";
-import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chromiumPath } from "../../delivery/deploy/testing/browser.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
@@ -53,14 +52,12 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
       response.writeHead(hook.status).end();
     });
   });
-  let isRemoteDown = false;
-  let remote: GitServer;
+  const remote = at("backup.git");
   let tab: Tab;
 
   beforeAll(async () => {
-    execFileSync("git", ["init", "--quiet", "--bare", at("served/backup.git")]);
-    remote = await serveGit(at("served"), { before: (_, response) => isRemoteDown && Boolean(response.writeHead(503).end()) });
-    const sections = `[members]\nentrances = false\n[backup]\ndebounce = "1h"\nremote = "${remote.url}backup.git"`;
+    execFileSync("git", ["init", "--quiet", "--bare", remote]);
+    const sections = `[members]\nentrances = false\n[backup]\ndebounce = "1h"\nremote = "${remote}"`;
     writeFileSync(desk.operator.file, `[cluster]\nname = "local"\nsize = 1\n[cloud]\nprovider = "local"\n${sections}\n`);
     await desk.aether(`cluster bootstrap --config ${desk.operator.file}`);
     await once(receiver.listen(0, "127.0.0.1"), "listening");
@@ -75,7 +72,6 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
 
   afterAll(async () => {
     await desk.closeBrowser();
-    await remote?.close();
     receiver.close();
     await desk.operator.dispose();
   });
@@ -112,13 +108,13 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
   });
 
   it("shows that the remote of the cluster's backups fails, and that it has them once it is back", async () => {
-    isRemoteDown = true;
+    renameSync(remote, at("unmounted"));
     await desk.aether("backup create").catch(String);
     await tab.goTo("#/backups");
-    await tab.sees(`${remote.url}backup.git`);
-    await tab.sees(/last push failed: .*503/);
+    await tab.sees(remote);
+    await tab.sees("last push failed");
     await tab.keep("remote");
-    isRemoteDown = false;
+    renameSync(at("unmounted"), remote);
     await desk.aether("backup push");
     await tab.page.getByText("last push failed").waitFor({ state: "detached" });
     await tab.page.getByRole("cell", { name: "yes", exact: true }).first().waitFor();
