@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -31,6 +31,7 @@ import type { Tab } from "./testing/tab.ts";
 const patiently = { timeout: 90_000, interval: 300 };
 const hasHaproxy = (await haproxyObstacle()) === null;
 const hasRestic = pathOf("restic") !== undefined;
+const hasContainerEngine = pathOf("podman") !== undefined || existsSync("/var/run/docker.sock");
 const small = 'cpu = 0.05\nmemory = "128MiB"';
 
 /** Fences the node, which cuts its power, and presses the button that its page then has. */
@@ -107,14 +108,15 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
     await tab.sees(/power of a1/i, tab.region("Timeline"));
   });
 
-  it("shows that the remote of the cluster's backups fails, and that it has them once it is back", async () => {
-    renameSync(remote, at("unmounted"));
-    await desk.aether("backup create").catch(String);
+  it("shows that the remote refuses the cluster's backups, and later that it has them", async () => {
+    const refusing = join(remote, "hooks/pre-receive");
+    writeFileSync(refusing, "#!/bin/sh\necho 'the freeze ends on monday' >&2\nexit 1\n", { mode: 0o755 });
+    await desk.aether("backup create --detach");
     await tab.goTo("#/backups");
     await tab.sees(remote);
-    await tab.sees("last push failed");
+    await tab.sees(/last push failed: .*the freeze ends on monday/);
     await tab.keep("remote");
-    renameSync(at("unmounted"), remote);
+    rmSync(refusing);
     await desk.aether("backup push");
     await tab.page.getByText("last push failed").waitFor({ state: "detached" });
     await tab.page.getByRole("cell", { name: "yes", exact: true }).first().waitFor();
@@ -170,19 +172,22 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
     await backUpByButton("diary", `repository = "sftp://root@127.0.0.1:${server.port}/${folder}"\n${keys}`, folder);
   });
 
-  it("creates a container from an image's file, and says why it waits where no node can run one", async () => {
-    saveImage(at("web.tar"), process.arch === "x64" ? "amd64" : process.arch, { Cmd: ["/web"] });
-    await tab.goTo("#/create?kind=container");
-    await tab.choose("Open files", at("web.tar"));
-    await tab.page.getByLabel("Name", { exact: true }).fill("box");
-    await tab.page.getByLabel("Image", { exact: true }).fill("./web.tar");
-    await tab.button("Show the plan").click();
-    await tab.sees(/box would wait.*podman/, tab.page.getByRole("dialog"));
-    await tab.confirm("Apply");
-    await tab.sees(/1 instance without a node.*podman/, tab.page.locator(".callout"));
-    await tab.keep("container");
-    expect(await desk.aether("artifact list")).toContain("web.tar");
-  });
+  it.skipIf(hasContainerEngine)(
+    "creates a container from an image's file, and says why it waits where no node can run one",
+    async () => {
+      saveImage(at("web.tar"), process.arch === "x64" ? "amd64" : process.arch, { Cmd: ["/web"] });
+      await tab.goTo("#/create?kind=container");
+      await tab.choose("Open files", at("web.tar"));
+      await tab.page.getByLabel("Name", { exact: true }).fill("box");
+      await tab.page.getByLabel("Image", { exact: true }).fill("./web.tar");
+      await tab.button("Show the plan").click();
+      await tab.sees(/box would wait.*podman/, tab.page.getByRole("dialog"));
+      await tab.confirm("Apply");
+      await tab.sees(/1 instance without a node.*podman/, tab.page.locator(".callout"));
+      await tab.keep("container");
+      expect(await desk.aether("artifact list")).toMatch(/^web .* 10 KiB/m);
+    },
+  );
 
   it("names a receiver that messages do not reach, and sends it a test", async () => {
     await tab.goTo("#/alerts/receiver-failing%3Ahook");
