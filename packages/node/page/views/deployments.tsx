@@ -34,6 +34,8 @@ import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
 import { shownName, splitEnding, withoutApplication } from "@aether/core/internal/workloads/names/words";
+import { Acts } from "../parts/act.tsx";
+import { RequestedRelease } from "../parts/application/acts.tsx";
 import { Steering } from "../parts/steering.tsx";
 
 interface DeploymentList {
@@ -146,6 +148,11 @@ export function Deployment({ id }: { readonly id: string }) {
       <Heading title={shownName(id, deployment?.fullName)} status={deployment && <DeploymentState of={deployment} />}>
         <Steering id={id} verbs={verbs.filter((verb) => !standsAtGate(verb))} />
       </Heading>
+      <Acts>
+        {deployment?.state === "completed" && (
+          <RequestedRelease application={deployment.application} requestedAt={deployment.requestedAt} />
+        )}
+      </Acts>
       <section aria-label="Gate" aria-live="polite">
         {deployment && stoppedStates.has(deployment.state) && (
           <Callout tone={toneOf(deployment.state)} text={sentenceCase(deployment.reason || deployment.state)}>

@@ -10,15 +10,12 @@ import { isPast } from "../data/state.ts";
 import { useRead, useWorld, type Read } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
-import { ReleaseLine } from "../parts/application/acts.tsx";
-import type { ServiceList } from "../parts/applications.tsx";
+import { RequestedRelease } from "../parts/application/acts.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Acts } from "../parts/act.tsx";
 import { FitWarnings } from "../parts/fit-warnings.tsx";
 import { consentToAll, StakesList } from "../parts/stakes.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
-import { listReleaseActs } from "../text/acts.ts";
-import { withQuery } from "../text/place.ts";
 import { aether } from "../text/command.ts";
 import type { Tone } from "../text/tones.ts";
 import { openingCase, sentenceCase } from "../text/words.ts";
@@ -131,14 +128,8 @@ function Details({ proposal }: { readonly proposal: ProposalShown }) {
 function Outcome({ of, ended }: { readonly of: ProposalShown; readonly ended: NonNullable<ProposalShown["ended"]> }) {
   if (of.state !== "approved") return null;
   const applications = of.changes.filter(({ kind, action }) => kind === "application" && action !== "remove");
-  return applications.map(({ name }) => <Release key={name} application={name} approvedAt={ended.at} />);
-}
-
-function Release({ application, approvedAt }: { readonly application: string; readonly approvedAt: number }) {
-  const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application }), ["app-service", "deployment"]);
   // The entry of the approval requests the deployments.
-  const [act] = listReleaseActs((read.value?.services ?? []).filter(({ deployment }) => deployment?.requestedAt === approvedAt));
-  return act === undefined ? null : <ReleaseLine of={act} application={application} />;
+  return applications.map(({ name }) => <RequestedRelease key={name} application={name} requestedAt={ended.at} />);
 }
 
 /** Where the member's log no longer has the submission, only the titles are left. */

@@ -54,6 +54,8 @@ async function openOnPhone(hash: string, flags = ""): Promise<Tab> {
 describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("the dashboard", { timeout: 240_000 }, () => {
   beforeAll(async () => {
     await aether(`cluster bootstrap ${operator.file}`);
+    await aether("cluster scale --agents 1");
+    await aether("ingress open a1");
     makeQuickRepository(repository, repositoryPassword);
     await deployNotes(operator, process.execPath, repository);
     url = /http:\S+/.exec(await aether("app list"))?.[0] ?? expect.unreachable();
@@ -208,13 +210,6 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
     expect(await aether("setting show colour")).toContain("blue");
   });
 
-  it("shows a backup as whole after later releases", async () => {
-    await tab.goTo("#/applications/notes");
-    await tab.region("Backups").getByRole("combobox").selectOption(backup);
-    await tab.sees(/2 volumes, .*moment/, tab.region("Backups"));
-    await tab.button("Restore…").waitFor();
-  });
-
   it("keeps a proposal's plan when somebody else approves it, and tells the person who was typing", async () => {
     const accessFile = join(operator.folder, "assistant.pem");
     await aether(`operator add assistant --propose --program --file ${accessFile}`);
@@ -246,17 +241,17 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
 
   it("takes the card Why away once its cause is mended", async () => {
     await tab.goTo("#/applications/notes");
-    await aether("ingress close n1");
+    await aether("ingress close a1");
     await tab.region("Why").waitFor();
     await tab.sees("has ended, but notes does not serve", act("Release of web"));
     await expectNoBarriers();
-    await aether("ingress open n1");
+    await aether("ingress open a1");
     await tab.sees(/has succeeded.*notes serves/, act("Release of web"));
     await tab.region("Why").waitFor({ state: "detached", timeout: 20_000 });
   });
 
   it("follows a drain, and says what it has left down", async () => {
-    await tab.goTo("#/nodes/n1");
+    await tab.goTo("#/nodes/a1");
     await tab.button("Drain…").click();
     await dialog().getByLabel("Leave the volumes here").check();
     await tab.confirm("Drain");
@@ -264,5 +259,15 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
     await expectNoBarriers();
     await tab.button("Put back on duty").click();
     await act("Drain").waitFor({ state: "detached" });
+  });
+
+  it("shows a backup as whole after the application was removed and deployed again", async () => {
+    await aether("app remove notes --yes");
+    await aether(`deploy ${notesWith("white")}`);
+    await tab.goTo("#/applications/notes");
+    await tab.region("Backups").getByRole("combobox").selectOption(backup);
+    await tab.sees(/2 volumes, .*moment/, tab.region("Backups"));
+    expect(await tab.region("Backups").innerText()).not.toContain("lack");
+    await expectNoBarriers();
   });
 });
