@@ -90,7 +90,8 @@ function useData(): Read<readonly Data[]> {
   const catalogsById = new Map(catalogs.value.volumes.map((catalog) => [catalog.volume, catalog]));
   const expiring = new Set(services.value.services.flatMap(({ application, expiresAt }) => (expiresAt ? application : [])));
   const kept = volumes.value.volumes.filter((volume) => !volume.deleting && !expiring.has(applicationOfVolume(volume) ?? ""));
-  return { ...failure, value: kept.map((volume) => ({ volume, catalog: catalogsById.get(volume.id) })) };
+  const byName = kept.toSorted((a, b) => shownVolumeName(a).localeCompare(shownVolumeName(b)));
+  return { ...failure, value: byName.map((volume) => ({ volume, catalog: catalogsById.get(volume.id) })) };
 }
 
 function Unprotected({ data, ofState }: { readonly data: readonly Data[]; readonly ofState: Answer | undefined }) {
@@ -140,7 +141,7 @@ function explainUnprotectedState({ failed, pushFailed, schedule }: Answer): stri
 }
 
 function Timelines({ data }: { readonly data: readonly Data[] }) {
-  const applications = [...new Set(data.flatMap(({ volume }) => applicationOfVolume(volume) ?? []))].toSorted();
+  const applications = [...new Set(data.flatMap(({ volume }) => applicationOfVolume(volume) ?? []))];
   const others = data.filter(({ volume }) => applicationOfVolume(volume) === undefined);
   return (
     <>

@@ -2,8 +2,6 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
-import { href } from "../../data/navigation.ts";
-import { mayChange } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
 import { listJobActs } from "../../text/acts.ts";
 import { aether } from "../../text/command.ts";
@@ -11,6 +9,7 @@ import { cut } from "../../text/words.ts";
 import { Acts } from "../act.tsx";
 import { Action } from "../action.tsx";
 import { Callout, Card } from "../basics.tsx";
+import { PlanLink } from "../edit/tools.tsx";
 import { JobActs, useJobs } from "../volumes/jobs.tsx";
 import { RestoreApplication } from "./restore.tsx";
 import { BackupTimeline } from "./timeline.tsx";
@@ -63,10 +62,5 @@ export function SetUpBackups({
   workload,
 }: Readonly<Partial<Record<"application" | "workload", string | undefined>>>) {
   const id = application === undefined ? workload && `workload/${workload}` : `application/${application}`;
-  if (id === undefined || !mayChange(apiPaths.plans.apply)) return null;
-  return (
-    <a class="button" href={href({ view: "edit", id })}>
-      Set up backups
-    </a>
-  );
+  return id === undefined ? null : <PlanLink to={{ view: "edit", id }}>Set up backups</PlanLink>;
 }
