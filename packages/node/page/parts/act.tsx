@@ -36,7 +36,7 @@ export function ActLine({ of: act, serves, stays = false, children }: Props) {
         <p>
           <b>{`${act.title} ${ending}`}</b>{" "}
           <span class="quiet" aria-live="off">
-            {act.at !== undefined && [act.state === "running" && "begun ", <Time at={act.at} />]}
+            {act.at !== undefined && [act.state === "running" && "· begun ", <Time at={act.at} />]}
           </span>
         </p>
         {/* A screen reader announces the outcome, and not each step. */}

@@ -132,9 +132,10 @@ function Unprotected({ data, ofState }: { readonly data: readonly Data[]; readon
   );
 }
 
-function explainUnprotectedState({ failed, pushFailed, schedule }: Answer): string | undefined {
+function explainUnprotectedState({ backups, failed, pushFailed, schedule }: Answer): string | undefined {
   if (failed !== null) return `its last backup failed: ${failed.why}; ${failed.hint}`;
   if (pushFailed !== null) return `its last push failed: ${pushFailed.why}; ${pushFailed.hint}`;
+  if (backups.length === 0) return "its first backup has not been made";
   if (!schedule.enabled) return "it is backed up only by hand";
   if (schedule.remote !== null) return undefined;
   return "only the members hold its backups. Give [volume_backup] an S3 bucket, or [backup] a remote, in cluster.toml";

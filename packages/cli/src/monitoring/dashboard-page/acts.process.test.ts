@@ -85,6 +85,7 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
   });
 
   it("begins Backups with what is not protected, and follows a backup", async () => {
+    await backUpState();
     await tab.link("Backups").click();
     const unprotected = tab.region("Not protected");
     await tab.sees(
@@ -102,6 +103,7 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
     await tab.page.getByLabel("Backup repository").fill("s3:https://s3.example/bucket");
     await tab.page.getByLabel("S3 access key").waitFor();
     await expectNoBarriers();
+    await tab.button("Discard my changes").click();
     await tab.goTo("#/volumes/web.0.data");
     await tab.sees("notes/web.0.data", tab.page.locator("h1"));
     await tab.sees(backup, tab.region("Backups"));
@@ -114,10 +116,10 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
     await tab.goTo("#/volumes/web.0.data");
     await tab.region("Backups").getByRole("button", { name: "Restore…" }).click();
     await agree("Restore", "notes/web.0.data");
-    await tab.sees(/has failed.*repository/, act(`Restore of backup ${backup}`));
+    await tab.sees(/has failed.*no such file or directory/, act(`Restore of backup ${backup}`));
     expect(await tab.page.locator(".notice, .act.good").count()).toBe(0);
     await tab.page.reload();
-    await tab.sees(/has failed.*repository/, act(`Restore of backup ${backup}`));
+    await tab.sees(/has failed.*no such file or directory/, act(`Restore of backup ${backup}`));
     await expectNoBarriers();
     expect(await visit()).toBe("rows: /saved/later");
   });

@@ -96,7 +96,7 @@ function Line({ sets, restores, moment, onPick }: Omit<Props, "name"> & Picking)
         <span>{momentText(start)} UTC</span>
         <span>now</span>
       </p>
-      <ul class="key quiet">
+      <ul class="symbols quiet">
         <li class="whole">Backup</li>
         {backups.some(({ obstacle }) => obstacle !== null) && <li class="unusable">Cannot be restored</li>}
         {shownRestores.length > 0 && <li class="restore">Restore</li>}
