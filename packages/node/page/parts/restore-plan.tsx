@@ -77,10 +77,13 @@ const tones = { created: "good", changed: "busy", removed: "bad" } as const;
 const thingsMax = 50;
 const fieldsMax = 20;
 
+const fieldText = (value: unknown): string => (value === undefined ? "none" : cut(valueText(value), 120));
+
 /** `command` shows all of the plan. */
 export function Changes({ plan, command }: { readonly plan: Plan; readonly command: string }) {
   const { things, kept, truncated } = plan;
   const effects = listEffects(plan);
+  const changing = new Set(things.map(({ noun, id }) => `${noun}/${id}`));
   return (
     <>
       {effects.length > 0 && <Callout tone="warn" text={cut(effects.join("; "), 1_000)} />}
@@ -99,8 +102,7 @@ export function Changes({ plan, command }: { readonly plan: Plan; readonly comma
               </Status>
               {fields.slice(0, fieldsMax).map(({ field, from, to }) => (
                 <p>
-                  <span class="quiet">{field}:</span> <del>{cut(valueText(from), 120)}</del> →{" "}
-                  <ins>{cut(valueText(to), 120)}</ins>
+                  <span class="quiet">{field}:</span> <del>{fieldText(from)}</del> → <ins>{fieldText(to)}</ins>
                 </p>
               ))}
             </li>
@@ -110,7 +112,7 @@ export function Changes({ plan, command }: { readonly plan: Plan; readonly comma
           <li>
             <Status of="kept" tone="idle">
               <span>
-                <b>{`${noun} ${id}`}</b> stays as it is: {why}
+                <b>{`${noun} ${id}`}</b> {changing.has(`${noun}/${id}`) ? "stays in part" : "stays as it is"}: {why}
               </span>
             </Status>
           </li>

@@ -10,10 +10,10 @@ import type { Moment } from "../../text/timeline.ts";
 import { momentText, sentenceCase } from "../../text/words.ts";
 import { ActLine } from "../act.tsx";
 import { Action } from "../action.tsx";
-import { Callout } from "../basics.tsx";
+import { Callout, Facts } from "../basics.tsx";
 import { Check, Field, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
-import { PlanLines, PlannedAction } from "../planned-action.tsx";
+import { PlannedAction } from "../planned-action.tsx";
 
 export function RestoreAsCopy({ name, moment }: { readonly name: string; readonly moment: Moment }) {
   const copyOf = ({ copy = `${name}-copy` }: Answers): string => copy;
@@ -53,8 +53,13 @@ export function RestoreAsCopy({ name, moment }: { readonly name: string; readonl
           <p>
             {plan.copy} gets {formatSource(plan)}. {name} stays as it is.
           </p>
-          <PlanLines
-            lines={listCopyPlanRows(plan.copy, plan).map(([label, values]) => `${sentenceCase(label)}: ${values.join("; ")}`)}
+          <Facts
+            of={Object.fromEntries(
+              listCopyPlanRows(plan.copy, plan).map(([label, lines]) => [
+                sentenceCase(label),
+                lines.map((line) => <div>{line}</div>),
+              ]),
+            )}
           />
           {plan.warnings.map((warning) => (
             <Callout tone="warn" text={warning} />

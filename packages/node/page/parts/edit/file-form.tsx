@@ -146,7 +146,8 @@ function Control({ field, fault, names, onFile }: ControlProps) {
   );
 }
 
-const isWide = ({ type = "text", path }: FormField): boolean => type !== "text" || path.at(-1) === "command";
+const isWide = ({ type = "text", path }: FormField): boolean =>
+  type !== "text" || path.at(-1) === "command" || path.at(-1) === "repository";
 
 /** Faults of the whole, and of keys that are missing, stand at the name, and are none of its field. */
 function findField(fields: readonly FormField[], text: string, { line, message }: FileFault): FormField | undefined {
