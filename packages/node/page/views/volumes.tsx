@@ -71,8 +71,8 @@ async function findVolumes(): Promise<readonly Hit[]> {
 /** A machine's snapshot is found as that of each of its disks. */
 async function findCopies(): Promise<readonly Hit[]> {
   const { volumes } = await call<List<CatalogShown>>(`${apiPaths.volumeBackups.list}?consistency=stale`);
-  return volumes.flatMap(({ volume: id, snapshots, backups }) => {
-    const row = { detail: `of ${id}`, to: { view: "volumes", id }, isRow: true, actions: ["Restore"] };
+  return volumes.flatMap(({ volume: id, fullName = id, snapshots, backups }) => {
+    const row = { detail: `of ${fullName}`, to: { view: "volumes", id }, isRow: true, actions: ["Restore"] };
     return [
       ...snapshots.map(({ name }) => ({ ...row, kind: "Snapshot", name })),
       ...backups.map((backup) => ({ ...row, kind: "Volume backup", name: shownBackupId(backup) })),
@@ -127,7 +127,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
       keyOf={({ id }) => id}
       empty={rows.length === 0 ? <Empty>There are no volumes. A workload declares its own in its file.</Empty> : null}
       columns={{
-        Volume: ({ id, volume }) => <ThingLink thing={`volume/${id}`}>{volume && shownVolumeName(volume)}</ThingLink>,
+        Volume: ({ id, volume, catalog }) => <ThingLink thing={`volume/${id}`}>{(volume ?? catalog)?.fullName}</ThingLink>,
         "Could lose": ({ volume, catalog }) => volume && <CouldLose volume={volume} catalog={catalog} />,
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
@@ -153,7 +153,7 @@ function Volume({ id: address }: { readonly id: string }) {
   const catalog = catalogRead.value;
   const shownIds = new Map(catalog?.backups.map((backup) => [backup.id, shownBackupId(backup)]));
   const jobs = useJobs({ prefix: `${id}.` }, shownIds).filter((job) => job.volume === id);
-  const name = shownVolumeName(volume ?? { id });
+  const name = shownVolumeName({ id, fullName: (volume ?? catalog)?.fullName });
   const isGone = read.problem?.reason === "not_found";
   return (
     <>
@@ -167,7 +167,7 @@ function Volume({ id: address }: { readonly id: string }) {
               <JobActs
                 jobs={jobs}
                 application={volume && applicationOfVolume(volume)}
-                undo={all.undo && { id: all.undo.id, button: <UndoRestore volume={volume} catalog={all} /> }}
+                undo={all.undo && { id: all.undo.id, button: <UndoRestore catalog={all} /> }}
               />
             </Acts>
             {!isGone && <WhyCard thing={`volume/${id}`} />}

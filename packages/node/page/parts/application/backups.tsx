@@ -24,7 +24,7 @@ export function ApplicationBackups({ name, title = "Backups" }: { readonly name:
   const shownIds = new Map(sets?.backups.flatMap(({ id, volumes }) => volumes.map(({ backup }) => [backup, id] as const)));
   const jobs = useJobs({ application: name }, shownIds);
   if (sets === undefined || sets.volumes.length + sets.leftOut.length === 0) return null;
-  const { volumes, leftOut, restoring, undo } = sets;
+  const { volumes, leftOut, leftOutNames = leftOut, restoring, undo } = sets;
   const hasPolicy = volumes.length > 0;
   const isTorn = restoring.length > 0 && restoring.every(({ endedAt }) => endedAt !== null);
   const backUp = (
@@ -47,7 +47,7 @@ export function ApplicationBackups({ name, title = "Backups" }: { readonly name:
         </Callout>
       )}
       {hasPolicy && leftOut.length > 0 && (
-        <Callout tone="warn" text={`Backups lack ${cut(leftOut.join(", "), 200)}, ${whyLeftOut}.`} />
+        <Callout tone="warn" text={`Backups lack ${cut(leftOutNames.join(", "), 200)}, ${whyLeftOut}.`} />
       )}
       {hasPolicy && (
         <BackupTimeline name={name} sets={sets} restores={listJobActs(jobs).filter(({ replacesData }) => replacesData)} />

@@ -66,7 +66,10 @@ export function RestoreApplication(props: Props) {
           </p>
           <PlanLines lines={plan.split("\n")} />
           {!undo && sets.leftOut.length > 0 && (
-            <Callout tone="warn" text={`The restore does not change ${sets.leftOut.join(", ")}, ${whyLeftOut}.`} />
+            <Callout
+              tone="warn"
+              text={`The restore does not change ${(sets.leftOutNames ?? sets.leftOut).join(", ")}, ${whyLeftOut}.`}
+            />
           )}
           <TypedName name={name} />
         </>

@@ -91,7 +91,7 @@ function RestoreVolume({ id, flags }: Call) {
   const volume = useVolume(id);
   const catalog = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), ["volume-backup", "volume"]).value;
   if (catalog === undefined) return null;
-  if (flags.has("undo")) return <UndoRestore volume={volume} catalog={catalog} />;
+  if (flags.has("undo")) return <UndoRestore catalog={catalog} />;
   const newest = findNewest(catalog.backups);
   return newest && <Restore volume={volume} catalog={catalog} source={`backup ${shownBackupId(newest)}`} />;
 }

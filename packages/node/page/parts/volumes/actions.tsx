@@ -32,7 +32,7 @@ export interface VolumeProps {
   readonly catalog: CatalogShown;
 }
 
-export const nameOf = ({ volume, catalog }: VolumeProps): string => shownVolumeName(volume ?? { id: catalog.volume });
+export const nameOf = ({ volume, fullName }: CatalogShown): string => shownVolumeName({ id: volume, fullName });
 
 /** The request of an action that starts a job, and where that is followed. */
 export const jobOf = (id: string, task: (answers: Answers) => JobTask) => ({
@@ -43,7 +43,7 @@ export const jobOf = (id: string, task: (answers: Answers) => JobTask) => ({
 
 export function VolumeTools({ volume, catalog }: VolumeProps) {
   const { volume: id, repository } = catalog;
-  const volumeName = nameOf({ volume, catalog });
+  const volumeName = nameOf(catalog);
   if (volume?.deleting === true) return null;
   if (volume === undefined) return <Restore volume={volume} catalog={catalog} />;
   return (
@@ -71,7 +71,7 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
       <Restore volume={volume} catalog={catalog} />
       <Migrate volume={volume} />
       {volume.standalone && <Grow volume={volume} />}
-      {!volume.inUse && volume.standalone?.attachment == null && <Delete volume={volume} catalog={catalog} />}
+      {!volume.inUse && volume.standalone?.attachment == null && <Delete catalog={catalog} />}
     </>
   );
 }
@@ -79,7 +79,7 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
 /** `source` is "snapshot NAME", "backup ID" or "log", which is offered for a database whose data is lost. Without it the person chooses one. */
 export function Restore({ volume, catalog, source }: VolumeProps & { readonly source?: string }) {
   const { volume: id, snapshots, backups } = catalog;
-  const volumeName = nameOf({ volume, catalog });
+  const volumeName = nameOf(catalog);
   // The first is the default. That is neither a backup with a wrong date, nor what a restore has replaced or left behind.
   const newestAt = findNewest(backups)?.at ?? 0;
   const recovery = isLost(catalog) ? catalog.log?.recovery : undefined;
@@ -130,9 +130,9 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
   );
 }
 
-export function UndoRestore({ volume, catalog }: VolumeProps) {
+export function UndoRestore({ catalog }: Pick<VolumeProps, "catalog">) {
   const { volume: id, undo } = catalog;
-  const volumeName = nameOf({ volume, catalog });
+  const volumeName = nameOf(catalog);
   if (undo === undefined) return null;
   return (
     <Action
@@ -247,9 +247,9 @@ function Grow({ volume }: { readonly volume: VolumeShown }) {
   );
 }
 
-function Delete({ volume, catalog }: VolumeProps) {
+function Delete({ catalog }: Pick<VolumeProps, "catalog">) {
   const { volume: id, snapshots, backups } = catalog;
-  const volumeName = nameOf({ volume, catalog });
+  const volumeName = nameOf(catalog);
   return (
     <Action
       label="Delete"

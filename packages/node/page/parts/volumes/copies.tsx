@@ -26,7 +26,7 @@ const Next = ({ at }: { readonly at: number | null }) =>
 
 export function Snapshots({ volume, catalog }: VolumeProps) {
   const { volume: id, snapshots, nextSnapshotAt } = catalog;
-  const volumeName = nameOf({ volume, catalog });
+  const volumeName = nameOf(catalog);
   return volume === undefined ? null : (
     <Card title="Snapshots" tools={<Next at={nextSnapshotAt} />}>
       <Table
@@ -65,7 +65,7 @@ export function Snapshots({ volume, catalog }: VolumeProps) {
 
 export function Backups({ volume, catalog }: VolumeProps) {
   const { volume: id, backups, repository, verified, nextBackupAt } = catalog;
-  const volumeName = nameOf({ volume, catalog });
+  const volumeName = nameOf(catalog);
   const tools = repository !== null && (
     <>
       <Next at={nextBackupAt} />

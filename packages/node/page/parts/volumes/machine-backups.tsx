@@ -11,7 +11,7 @@ import { Action } from "../action.tsx";
 import { Callout, Card, Empty, Loaded, Time } from "../basics.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
-import { replacedText } from "./actions.tsx";
+import { nameOf, replacedText } from "./actions.tsx";
 import { lossConsentIn, SeenAsLost } from "./seen-as-lost.tsx";
 
 type Props = Slots["workload.cards"];
@@ -126,7 +126,7 @@ function Replaced({ volume }: { readonly volume: string }) {
     <Loaded read={read}>
       {(catalog) => (
         <p>
-          <b>{volume}</b>: {replacedText(catalog)}
+          <b>{nameOf(catalog)}</b>: {replacedText(catalog)}
           <SeenAsLost catalog={catalog} />
         </p>
       )}
