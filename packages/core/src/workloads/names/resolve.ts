@@ -86,7 +86,9 @@ export function nameManyVolumes(world: World): (id: string) => string {
     const { name: stem, ending } = splitEnding(id);
     const hasOwnName = ending === "" || hasApplicationSlot(id) || fullNameOfVolume(world, id) !== undefined;
     if (hasOwnName) return nameOfVolume(world, id);
-    return stems.getOrInsertComputed(stem, () => nameOfWorkload(world, stem)) + ending;
+    const name = stems.get(stem) ?? nameOfWorkload(world, stem);
+    stems.set(stem, name);
+    return name + ending;
   };
 }
 
