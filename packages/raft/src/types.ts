@@ -169,15 +169,15 @@ export type Input =
   | { readonly k: "stall"; readonly sick: boolean };
 
 export type Refusal =
-  | "noLeader"
-  | "notLeader"
-  | "transferring"
-  | "uncommittedQuota"
-  | "tooLarge"
-  | "configPending"
-  | "readQuota"
-  | "stalled"
-  | "invalid";
+  | "noLeader" // this member knows no leader; try again later or elsewhere
+  | "notLeader" // another member leads, and the answer names it
+  | "transferring" // leadership is being transferred, for at most one election timeout
+  | "uncommittedQuota" // too many proposals wait for a quorum, or for the state machine
+  | "tooLarge" // one entry exceeds `maxEntryBytes`
+  | "configPending" // a membership change is not applied yet, or a joint one not left yet
+  | "readQuota" // `maxPendingReads` reads are waiting
+  | "stalled" // this leader's disk hangs
+  | "invalid"; // an empty batch, a change that does not apply, or a transfer to a learner, an unknown member or itself
 
 export type Outcome =
   | { readonly ok: true; readonly first: Index; readonly last: Index; readonly term: Term }
