@@ -105,13 +105,14 @@ export class Operator {
 
   /**
    * Most tests need no agents, no entrances and no private network, which a new cluster would start. So the file declines its defaults,
-   * unless it has `[members]` or names no provider; with `member_agents` it keeps its agents. This waits for the bootstrap, because the
+   * unless `cluster init` wrote it, it has `[members]` or names no provider; with `member_agents` it keeps its agents. This waits for the bootstrap, because the
    * commands of earlier releases refuse these keys.
    */
   #declineDefaults(): void {
     if (this.command !== builtCommand || !existsSync(this.file) || existsSync(join(this.clusterFolder, "pki"))) return;
     const text = readFileSync(this.file, "utf8");
-    if (!text.includes("provider") || text.includes("[members]")) return;
+    const isFromInit = text.startsWith("# An Aether cluster.");
+    if (isFromInit || !text.includes("provider") || text.includes("[members]")) return;
     const agents = text.includes("member_agents") ? "" : "agents = false\n";
     writeFileSync(this.file, `${declineDefaults(text)}\n[members]\n${agents}entrances = false\n`);
   }
