@@ -201,10 +201,9 @@ function ReleaseLogLink({ of: { workload, requestedAt, since, timeline } }: { re
   return <LogLink workload={workload} placement={own?.placement} />;
 }
 
-function Untried({ deployment: { application, fullName, service } }: { readonly deployment: DeploymentShown }) {
-  const { name } = splitEnding(fullName ?? service);
+function Untried({ deployment: { application } }: { readonly deployment: DeploymentShown }) {
   return (
-    <Callout tone="idle" text={`${name} is stopped. Its start tries this release, and rolls it back if it fails.`}>
+    <Callout tone="idle" text={`${application} is stopped. Its start tries this release, and rolls it back if it fails.`}>
       <ThingLink thing={`application/${application}`}>Open {application}</ThingLink>
     </Callout>
   );

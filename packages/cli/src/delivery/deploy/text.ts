@@ -132,7 +132,7 @@ export function stateText(deployment: DeploymentSummary): string {
       if (waitsFor === "paused") return `is ${printable(reason)}, at ${percent(split)}`;
       return `is waiting at ${percent(split)}${because}`;
     case "holding":
-      if (deployment.isUntried) return "is not tried yet, because its service is stopped";
+      if (deployment.isUntried) return "is not tried yet, because its application is stopped";
       return isFirstRelease ? "has 100%" : "has 100%; the old instances still run";
     case "draining":
       return isFirstRelease ? "has 100%" : "has 100%; the old instances drain";
@@ -153,8 +153,16 @@ export function stateText(deployment: DeploymentSummary): string {
 export const instanceLine = ({ name, text }: InstanceProgress): string => `${name} ${printable(text)}`;
 
 /** The command that a person can type now. Undefined unless the deployment is holding, waiting or observing. */
-export function nextText({ state, waitsFor, id, fullName = id, isSuspended, isUntried }: DeploymentSummary): string | undefined {
-  if (isUntried) return `the start tries it, and rolls it back if it fails: aether app start ${splitEnding(fullName).name}`;
+export function nextText({
+  state,
+  waitsFor,
+  id,
+  fullName = id,
+  application,
+  isSuspended,
+  isUntried,
+}: DeploymentSummary): string | undefined {
+  if (isUntried) return `the start tries it, and rolls it back if it fails: aether app start ${application}`;
   if (isSuspended)
     return (
       `to go back: aether deploy rollback ${fullName}; to go on all the same: aether app promote ${fullName} --force; ` +

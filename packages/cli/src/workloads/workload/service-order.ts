@@ -70,7 +70,7 @@ export async function orderServices(ordering: Ordering, kind: OrderKind, target:
 }
 
 const listTrial = ({ state, deployment }: ServiceShown): readonly string[] =>
-  state === "stopped" && deployment !== null && !isFinal(deployment.state) ? [deployment.id] : [];
+  state === "stopped" && (deployment?.isUntried || deployment?.state === "queued") ? [deployment.id] : [];
 
 const describeTrial = ({ id, fullName = id, state }: DeploymentSummary): string =>
   `${fullName} is ${state === "rolling-back" ? "rolling back" : "being tried"}`;

@@ -214,7 +214,7 @@ function compareBlueprint(
   const suspended = underWay.flatMap(({ id, row }) => (isSuspended(row) ? [id, ...row.together] : []));
   // An untried release has never run, so its replacement takes nothing from anybody.
   const untried = existing.flatMap((service) =>
-    deploymentsOf(world, service.id, "open").filter(({ row }) => isUntried(service, row)),
+    deploymentsOf(world, service.id, "open").filter(({ row }) => isUntried(world, service, row)),
   );
   const replaceable = [...suspended, ...untried.map(({ id }) => id)];
   const obstacle = underWay.find(({ id }) => !replaceable.includes(id));

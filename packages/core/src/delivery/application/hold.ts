@@ -19,11 +19,16 @@ export function mayStillFail({ deployment, stable, candidate }: Sides): boolean 
 }
 
 /**
- * Whether a stopped service has taken the release, which no instance has run. The earlier release stays its way back until the start.
+ * Whether a stopped application has taken the release, which no instance has run. The earlier release stays its way back until the start.
  * A first release has no way back, and a rollback or a restore returns to a release that has run.
  */
-export const isUntried = ({ row: service }: Service, { state, cause, from }: DeploymentRow): boolean =>
-  service.isStopped === true && service.total > 0 && state === "holding" && cause === "deploy" && from !== null;
+export function isUntried(world: World, { row: service }: Service, { state, cause, from }: DeploymentRow): boolean {
+  if (service.isStopped !== true || service.total === 0) return false;
+  if (state !== "holding" || cause !== "deploy" || from === null) return false;
+  if (service.order?.kind === "start") return true;
+  // One service may stay stopped for months. Its open deployment must not keep the running ones from restores and rollbacks.
+  return world.by(services, "application", service.application).every(({ row }) => row.isStopped === true || row.removing);
+}
 
 /** When it and its siblings each have an instance that has run for `healthy_for`. After a start, that time lies ahead in the hold. */
 export function trialEnd(world: World, deployment: Deployment): number {

@@ -147,7 +147,7 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   },
 
   holding({ world, service, sides, deployment, isDue }) {
-    if (isUntried(service, deployment.row) || mayStillFail(sides)) return undefined;
+    if (isUntried(world, service, deployment.row) || mayStillFail(sides)) return undefined;
     const endsAt = Math.max(holdEnd(deployment.row), siblingsHoldEnd(world, deployment), trialEnd(world, deployment));
     return !waitsForSiblings(world, deployment) && isDue(endsAt)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")

@@ -129,7 +129,7 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
       show: (rows, id, { caller, query }, world) => {
         const service = listedService(world, caller, serviceOf(id), query);
         const deployment = rows.get(deployments, id);
-        return service && deployment && summarise(service, deployment);
+        return service && deployment && summarise(world, service, deployment);
       },
     },
   }),

@@ -98,7 +98,7 @@ export const DeploymentSummary = named(
     waitsFor: maybe(Schema.Literals(waitReasons)),
     /** It waits, because it is worse for what may be one client. A stable side, if it has one, takes the traffic. */
     isSuspended: Schema.optionalKey(Schema.Literal(true)),
-    /** It holds, because its service is stopped. The start tries the release, and rolls it back if it fails. */
+    /** It holds, because its application is stopped. The start tries the release, and rolls it back if it fails. */
     isUntried: Schema.optionalKey(Schema.Literal(true)),
     /** The current step, counted from 1. */
     step: Count,

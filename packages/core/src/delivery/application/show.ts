@@ -76,7 +76,7 @@ export function showService(world: World, service: Service, now: number): Servic
     sides: sides.running.map((side) => showSide(side, sides)),
     ...(uses.length > 0 && { uses }),
     ...(jobs.length > 0 && { jobs }),
-    deployment: newest === undefined ? null : summarise(service, newest),
+    deployment: newest === undefined ? null : summarise(world, service, newest),
   };
 }
 
@@ -128,11 +128,12 @@ function showJob(world: World, job: Workload, now: number): JobShown {
   };
 }
 
-export function summarise(service: Service, { id, row }: Deployment): DeploymentSummary {
+export function summarise(world: World, service: Service, { id, row }: Deployment): DeploymentSummary {
   const { release, rollout, from, cause, state, reason, by, requestedAt, since, together } = row;
   const until = state === "holding" ? holdEnd(row) : stageEnd(row);
   // The row keeps its last split also after a rollback has begun. Such a deployment shows 0.
   const keepsSplit = allows(state, "rollback-requested") || state === "draining" || state === "completed";
+  const untried = isUntried(world, service, row);
   const workload = workloadName(service.id, release);
   const hasStableSide = service.row.stable !== null && workloadName(service.id, service.row.stable) !== workload;
   return {
@@ -149,7 +150,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     state,
     waitsFor: row.waiting?.for ?? null,
     ...(isSuspended(row) && { isSuspended: true }),
-    ...(isUntried(service, row) && { isUntried: true }),
+    ...(untried && { isUntried: true }),
     step: row.step + 1,
     steps: rollout.steps,
     split: keepsSplit && !(isWithheld(row) && hasStableSide) ? (row.split ?? 0) : 0,
@@ -157,7 +158,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     by,
     requestedAt,
     since,
-    until: until === Infinity || isUntried(service, row) ? null : until,
+    until: until === Infinity || untried ? null : until,
     together,
   };
 }
@@ -176,7 +177,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ? preparationDeadline(world, candidate, deployment.row, now).at
     : candidate && findSuspensionDeadline(world, sides, now);
   return {
-    ...summarise(service, deployment),
+    ...summarise(world, service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
     ...(stop !== undefined && { reason: `it waits for ${stop.waitsFor}` }),
     ...(stop?.needsPerson === true && { waitsForStart: true }),

@@ -112,7 +112,7 @@ export const startRefusal = (world: World, service: Service): Rejection | null =
 /** A deployment would take instances that stop or start for a failure of its release, and roll that back. */
 export function deploymentRefusal(world: World, service: Service, scope: "alone" | "with-users"): Rejection | null {
   const others = scope === "alone" ? [] : world.by(services, "application", service.row.application);
-  const ofUsers = others.filter(({ row }) => !endsUpStopped(row)).flatMap(({ id }) => findForwardDeployment(world, id) ?? []);
+  const ofUsers = others.flatMap(({ id }) => findForwardDeployment(world, id) ?? []);
   const deployment =
     findForwardDeployment(world, service.id) ?? ofUsers.find(({ row }) => usedIdsOf(row.release.spec).includes(service.id));
   if (deployment === undefined) return null;

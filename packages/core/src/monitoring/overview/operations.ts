@@ -95,7 +95,7 @@ function source<Row>(
 function describeDeployment({ id, row }: Stored<DeploymentRow>, world: World): Line | null {
   if (isFinal(row.state)) return null;
   const service = world.get(services, serviceOf(id));
-  if (service !== undefined && isUntried(service, row))
+  if (service !== undefined && isUntried(world, service, row))
     return { state: row.state, text: `deployment ${nameOfWorkload(world, id)} is not tried yet` };
   const trafficShare = row.split === null || isWithheld(row) ? "" : `, ${percentText(row.split)} of the traffic`;
   return {

@@ -151,7 +151,7 @@ describe("a stopped service that is released together with one that runs", () =>
     const site = await stopAndDeploy();
     await finish(site, phase);
     await site.pass(15_000);
-    expect(site.deployment("worker.2").state).toBe(phase === "failed" ? "rolled-back" : "holding");
+    expect(site.deployment("worker.2").state).toBe(phase === "failed" ? "rolled-back" : "completed");
     await site.order("StartService", "worker");
     expect(site.running()).toBe(running);
   });

@@ -17,9 +17,6 @@ describe("a stopped service in its sibling's hold", () => {
   it("is not rolled back for the visitors whom it turns away", async () => {
     const site = await deployWhileStopped("0");
     await site.pass(4 * 60_000);
-    expect(statesOf(site)).toEqual(["holding", "completed"]);
-    await site.order("StartService", "web");
-    await site.pass(60_000);
     expect(statesOf(site)).toEqual(["completed", "completed"]);
   });
 

@@ -116,12 +116,11 @@ describe("a stopped service", () => {
     expect(site.running()).toBe("db ×1, web-r1 ×4");
   });
 
-  it("with an untried release does not keep what it uses from stopping", async () => {
+  it("keeps no deployment open while other services of its application run", async () => {
     const site = await servingSite(shop());
     await site.order("StopService", "web");
     await site.deploy(shop(2));
-    await site.order("StopApplication", "shop");
-    expect([states(site), site.deployment("web.2").isUntried]).toEqual(["web stopped, db stopped", true]);
+    expect([states(site), site.deployment("web.2").state]).toEqual(["web stopped, db running", "completed"]);
   });
 
   it("holds back the deployment of its user, which goes on after the start", async () => {

@@ -271,12 +271,12 @@ export function restoreRefusal(world: World, scope: Scope, members: readonly Mem
   if (restoring !== undefined) return busyRefusal(world, name, restoring);
   // A deployment would take the stopped instances for a failure of its release.
   const [deployment] = servicesOf(world, scope).flatMap(({ id }) => deploymentsOf(world, id, "open"));
-  if (deployment !== undefined)
-    return reject(
-      "conflict",
-      `deployment ${deployment.id} is ${deployment.row.state}`,
-      `wait for it, or: aether deploy rollback ${name}`,
-    );
+  if (deployment !== undefined) {
+    const isStopped = servicesOf(world, scope).every(({ row }) => row.isStopped === true);
+    const wayOn = isStopped ? `to end it: aether app start ${name}` : "wait for it";
+    const hint = `${wayOn}, or: aether deploy rollback ${name}`;
+    return reject("conflict", `deployment ${deployment.id} is ${deployment.row.state}`, hint);
+  }
   return leftoverRefusal(world, members) ?? narrowerRefusal(world, scope, members);
 }
 
