@@ -12,6 +12,7 @@ import { FakeRedfish } from "@aether/node/internal/fencing/devices/redfish/testi
 import { bootFakeInstaller, type FakeBoot, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
 import { bootFakeSystem } from "@aether/node/internal/metal/installs/testing/fake-system";
 import { workerClass } from "@aether/node/internal/metal/installs/testing/worker-fleet";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
@@ -106,7 +107,10 @@ describe("aether machine", { timeout: 120_000 }, () => {
     expect(await says("machine approve worker-1")).toMatch(/step write-system[^]*active/);
     await expect.poll(() => bmc.orders.slice(2), patiently).toEqual(["Once Cd", "On", "eject CD1"]);
     expect(await json("fence levels worker-1")).toMatchObject({ levels: [{ type: "redfish" }] });
-    expect(await says("node power m-000001 off --yes", exit.rejected)).toContain("it is the machine of node worker-1");
+    expect(await says("node power m-000001 status")).toContain("power of worker-1");
+    // Under the machine's id a request would pass by the node's fence.
+    const pastTheNode = clientOf(connection.api).power.set("m-000001", { body: { action: "off" } });
+    await expect(pastTheNode).rejects.toThrow("it is the machine of node worker-1");
   });
 
   it("wipes data only after it has shown it, and with consent", async () => {
