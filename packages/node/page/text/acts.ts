@@ -63,7 +63,7 @@ export function describeServing(serving: Serving | undefined, application: strin
   const lines = serving.outages.map(({ name, why }) => `${name}: ${why}`);
   if (serving.state === "starting") return { ending: "has ended, and services are starting", tone: "busy", lines };
   if (serving.state === "down")
-    return { ending: `has ended, but ${application ?? "something"} does not serve`, tone: "bad", lines };
+    return { ending: `has ended, but ${application ?? "something"} does not serve now`, tone: "bad", lines };
   if (serving.state === "serves") return { ...outcomes.succeeded, lines: [`${application ?? "Every application"} serves`] };
   return {
     ...outcomes.succeeded,

@@ -18,6 +18,8 @@ const waiting = (registry: () => Registry): Condition<ProposalRow> => ({
   about: "a proposal waits for approval",
   severity: "warning",
   forMs: 0,
+  // It becomes stale by a change of other rows than its own.
+  recheckMs: 10_000,
   cost: (world, id) => (world.get(proposals, id)?.row.state === "open" ? planCost : 1),
   check(row, id, world, now) {
     const [first, ...others] = row.changes;
