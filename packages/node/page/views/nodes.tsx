@@ -181,14 +181,18 @@ function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswe
       kind="danger"
       follow={`node/${name}`}
     >
-      <p>
-        Its instances move to other nodes with their volumes, or stop, and it gets no new ones.
-        {member > 0 && " As a member, it no longer leads."}
-      </p>
-      <ClosingEntrance node={name} />
-      <DrainWarnings nodes={[name]} keepsVolumes={false} />
-      <Check label="Leave the volumes here, and stop their instances until it is back on duty" name="keeps" />
-      <Field label="Reason, for the log" name="reason" />
+      {({ keeps }) => (
+        <>
+          <p>
+            Its instances move to other nodes with their volumes, or stop, and it gets no new ones.
+            {member > 0 && " As a member, it no longer leads."}
+          </p>
+          <ClosingEntrance node={name} />
+          <DrainWarnings key={keeps ?? "off"} nodes={[name]} keepsVolumes={keeps !== undefined} />
+          <Check label="Leave the volumes here, and stop their instances until it is back on duty" name="keeps" />
+          <Field label="Reason, for the log" name="reason" />
+        </>
+      )}
     </Action>
   );
 }

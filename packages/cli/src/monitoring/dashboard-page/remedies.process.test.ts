@@ -148,10 +148,14 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
   it("warns of the instance that a drain leaves down", async () => {
     await tab.goTo(`#/nodes/${dataNode}`);
     await tab.button("Drain…").click();
+    await tab.sees(/notes\/web.0.data .* move to a\d/, dialog());
+    await dialog().getByLabel("Leave the volumes here").check();
     await tab.sees(`web.0 stops until ${dataNode} is back on duty`, dialog());
   });
 
   it("cuts off no button on any page", async () => {
+    await aether("app backup create notes");
+    await visit("/lost", "POST");
     await operator.killNode(dataNode);
     const links = await tab.page.locator("#views a").all();
     const lists = await Promise.all(links.map(async (link) => String(await link.getAttribute("href"))));
@@ -179,7 +183,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     expect.soft((await aether("volume show notes/uploads")).stderr).toContain(`aether node recover ${dataNode}`);
     await press("What to do", "Recover");
     await agree("Recover", /notes\/web.0.data: from backup \w+, .* later writes are lost/, dataNode);
-    await expect.poll(() => visit(), patiently).toBe("rows: /saved");
+    await expect.poll(() => visit(), patiently).toBe("rows: /saved/later");
   });
 
   it("opens an entrance when there is none", async () => {
@@ -193,6 +197,6 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
       .fill(String(await freePort()));
     expect.soft(await tab.barriers()).toEqual([]);
     await tab.confirm("Open the entrance");
-    await expect.poll(() => visit(`http://127.0.0.1:${port}`), patiently).toBe("rows: /saved");
+    await expect.poll(() => visit(`http://127.0.0.1:${port}`), patiently).toBe("rows: /saved/later");
   });
 });
