@@ -1,6 +1,6 @@
 /**
  * The site's navigation, read from the manual's own indexes. Each `##` of the front page is a part. A table's row whose first cell is plain
- * text is a group. Below a folder's README.md come the pages of that folder to which it links.
+ * text is a group. Below a folder's README.md come the pages of that folder to which it links, grouped in the same way.
  */
 import { basename, dirname } from "node:path";
 import { readLinks } from "../markdown.ts";
@@ -25,13 +25,18 @@ export function readNavigation(read: ReadPage): readonly Entry[] {
     const paths = [...new Set(links.map(({ path }) => path))].filter((path) => path.startsWith(folder) && !listed.has(path));
     for (const path of paths) listed.add(path);
     return paths.map((path) => {
-      const children = basename(path) === "README.md" ? listPages(path, read(path), `${dirname(path)}/`) : [];
+      const children = basename(path) === "README.md" ? readIndex(path) : [];
       return { title: readTitle(path, read), path, children };
     });
   }
 
-  function readLine(line: string): readonly Entry[] {
-    const pages = listPages(frontPage, line, "");
+  function readIndex(index: string): readonly Entry[] {
+    const lines = read(index).split("\n");
+    return lines.flatMap((line) => readLine(index, line, `${dirname(index)}/`));
+  }
+
+  function readLine(index: string, line: string, folder: string): readonly Entry[] {
+    const pages = listPages(index, line, folder);
     const group = /^\| ([^[|]+) \|/.exec(line)?.[1];
     return group === undefined || pages.length < 2 ? pages : [{ title: group, children: pages }];
   }
@@ -39,7 +44,7 @@ export function readNavigation(read: ReadPage): readonly Entry[] {
   const sections = read(frontPage).split(/^## /m).slice(1);
   return sections.map((section) => {
     const [title = "", ...lines] = section.split("\n");
-    return { title, children: lines.flatMap(readLine) };
+    return { title, children: lines.flatMap((line) => readLine(frontPage, line, "")) };
   });
 }
 
