@@ -243,7 +243,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.page.keyboard.press("Enter");
     for (const line of ["till-r1.0 open with sesame", "store.0 stocked"]) await tab.sees(line, tab.page.getByRole("log"));
     expect(await tab.barriers()).toEqual([]);
-    await tab.find("shell store", /^Terminal store/);
+    await tab.find("shell store", /^Terminal till\/store/);
     await tab.find("scale store", /^Scale store/);
     expect(await tab.page.getByRole("option", { name: /^Scale/ }).count()).toBe(1);
     await tab.page.keyboard.press("Escape");
