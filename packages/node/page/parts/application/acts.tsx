@@ -13,10 +13,8 @@ import { CopyAct } from "./copy.tsx";
 
 export function ApplicationActs({ application: { name, services } }: { readonly application: Application }) {
   const isCopy = services[0]?.copyOf !== undefined;
-  // The page has a line of its own for a release that waits for a start, and for a service that has never had one.
-  const released = services.filter((service) => service.deployment?.isUntried !== true && service.state !== "empty");
   // A copy's first releases are steps of making it.
-  const releases = listReleaseActs(released).filter((act) => !isCopy || act.services.some(({ previous }) => previous !== null));
+  const releases = listReleaseActs(services).filter((act) => !isCopy || act.services.some(({ previous }) => previous !== null));
   return (
     <Acts>
       {isCopy && <CopyAct name={name} />}
