@@ -1,4 +1,7 @@
-/** Every command that takes a service, job, workload, deployment or volume resolves its name, and the dashboard and the linter know each such command. */
+/**
+ * Every command that takes a service, job, workload, deployment or volume resolves its name, and the dashboard and the linter
+ * know each such command.
+ */
 import { findHintedNames } from "@aether/core/internal/workloads/names/words";
 import { expect, it } from "vitest";
 import { nameSlotsOf, type Argument, type CommandSpec, type Flag } from "./base/terminal/command.ts";

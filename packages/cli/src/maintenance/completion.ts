@@ -5,4 +5,4 @@ import type { Complete } from "../base/terminal/command.ts";
 import { completedNames } from "../metal/fleet-file/objects.ts";
 
 export const complete: Complete = (_kind, _typed, call, shell) =>
-  completedNames("hostDeployments", call, shell, quickly.timeoutMs);
+  completedNames(call, shell, quickly.timeoutMs, ["hostDeployments"]);

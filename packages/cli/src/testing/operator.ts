@@ -105,8 +105,8 @@ export class Operator {
 
   /**
    * Most tests need no agents, no entrances and no private network, which a new cluster would start. So the file declines its defaults,
-   * unless `cluster init` wrote it, it has `[members]` or names no provider; with `member_agents` it keeps its agents. This waits for the bootstrap, because the
-   * commands of earlier releases refuse these keys.
+   * unless `cluster init` wrote it, it has `[members]` or names no provider; with `member_agents` it keeps its agents.
+   * This waits for the bootstrap, because the commands of earlier releases refuse these keys.
    */
   #declineDefaults(): void {
     if (this.command !== builtCommand || !existsSync(this.file) || existsSync(join(this.clusterFolder, "pki"))) return;

@@ -98,7 +98,8 @@ function refuseUnplannedStops(name: string, { steps }: DrainPlan, down: readonly
   const agreed = new Set(steps.flatMap(({ instance, staysDown }) => (staysDown === true ? instance : [])));
   const unplanned = down.find((instance) => !agreed.has(instance.name));
   if (unplanned === undefined) return;
-  const hint = `to start it there again: aether node undrain ${name}; for the cause: aether workload show ${ownerName(unplanned.workload, unplanned)}`;
+  const owner = ownerName(unplanned.workload, unplanned);
+  const hint = `to start it there again: aether node undrain ${name}; for the cause: aether workload show ${owner}`;
   throw new Failure(exit.failed, describeEnd(name, down), hint);
 }
 

@@ -71,7 +71,7 @@ async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promis
   const { name } = member;
   if (upgraded.has(name)) throw new Failure(exit.rejected, `somebody else has taken ${name} to ${member.version}`, hint);
   const spare = await othersHold(r, name);
-  if ("waiting" in spare) return spare;
+  if ("waiting" in spare) return { waiting: spare.waiting };
   const before = await askMember(r, member);
   if (before === null) return { waiting: `${name} does not answer` };
   r.inform(`${name}: ${name === view.leader ? "handing over leadership and " : ""}restarting`);

@@ -80,9 +80,10 @@ export const show: Run = (call, shell) =>
     const table = renderTable(instanceColumns(service), service.instances, call.output === "wide", shell.columns).trimEnd();
     const primaries = service.instances.filter(({ roles }) => roles?.includes(primaryRole));
     const claimants = primaries.map((one) => one.name).join(" and ");
+    const logs = `aether logs ${service.fullName ?? name}`;
     if (primaries.length > 1)
       shell.err(
-        `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: aether logs ${service.fullName ?? name}\n`,
+        `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: ${logs}\n`,
       );
     printResult(
       call,

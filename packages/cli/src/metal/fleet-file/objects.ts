@@ -49,10 +49,15 @@ const cells: { readonly [K in Listed["kind"]]: Readonly<Record<string, (spec: Sp
 const declaredObjects = async (api: Api, kind: Kind, timeoutMs = 10_000): Promise<readonly Declared[]> =>
   (await clientOf(api).declarations.list(kind, { timeoutMs })).objects;
 
-/** A completion does not know the kind that was typed, so it offers the names of all. */
-export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
+/** By default of all kinds that `fleet show` takes, because its completion does not know the kind that was typed. */
+export const completedNames = (
+  call: Invocation,
+  shell: Shell,
+  timeoutMs: number,
+  kinds = listed.map(({ kind }): Kind => kind),
+): Promise<readonly string[]> =>
   withConnection(call, shell, async ({ api }) => {
-    const objects = await Promise.all(listed.map(({ kind }) => declaredObjects(api, kind, timeoutMs)));
+    const objects = await Promise.all(kinds.map((kind) => declaredObjects(api, kind, timeoutMs)));
     return [...new Set(objects.flat().map(({ name }) => name))];
   });
 

@@ -93,10 +93,10 @@ function planText(plan: MovePlanShown, nameOf: (id: string) => string): string {
     live: `${instance} migrates live, with its memory, and pauses for the switch`,
   };
   return [
-    ...volumes.map(
-      (each) =>
-        `${nameOf(each.id)} (${volumeSizeText(each.sizeBytes)}): ${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`,
-    ),
+    ...volumes.map((each) => {
+      const way = `${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`;
+      return `${nameOf(each.id)} (${volumeSizeText(each.sizeBytes)}): ${way}`;
+    }),
     how[mode],
   ].join("\n");
 }

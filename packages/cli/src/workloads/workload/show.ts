@@ -109,7 +109,8 @@ export function migrationText({ spec: { onDrain }, instances }: WorkloadShown): 
 function stoppedText({ name, fullName = name, stoppedInstances = [] }: WorkloadShown): string {
   const [first, second] = stoppedInstances;
   if (first === undefined) return "";
-  return `${stoppedInstances.join(", ")} (next: aether workload start ${second === undefined ? `${fullName}${splitEnding(first).ending}` : fullName})`;
+  const toStart = second === undefined ? `${fullName}${splitEnding(first).ending}` : fullName;
+  return `${stoppedInstances.join(", ")} (next: aether workload start ${toStart})`;
 }
 
 function groupText(groups: Map<string, WorkloadShown["instances"]>): string {

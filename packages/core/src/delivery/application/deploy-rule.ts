@@ -441,7 +441,10 @@ function changedFields(from: ServiceRelease, to: ServiceRelease): readonly strin
   return Object.keys({ ...before, ...after }).filter((key) => !isSameJson(before[key] ?? null, after[key] ?? null));
 }
 
-/** The fields of the release, of its spec, its template and its container in one record, without the release's number and the marks of its wording. */
+/**
+ * The fields of the release, of its spec, its template and its container in one record, without the release's number and the
+ * marks of its wording.
+ */
 function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknown>> {
   const { number: _number, spec, ...releaseFields } = release;
   const { template, ...specFields } = spec;

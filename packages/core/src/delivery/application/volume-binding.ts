@@ -197,10 +197,12 @@ function scatteredDataRefusal(world: World, { name, entry, users }: Declaration,
   const [first, ...others] = shared === undefined ? own : [shared, ...own];
   const stray = others.find(({ row }) => row.node !== first?.row.node);
   if (first === undefined || stray === undefined) return null;
+  const firstName = nameOfVolume(world, first.id);
+  const strayName = nameOfVolume(world, stray.id);
   return reject(
     "conflict",
-    `the users of ${name} run on one node, but ${nameOfVolume(world, first.id)} is on ${first.row.node}, and ${nameOfVolume(world, stray.id)} on ${stray.row.node}`,
-    `first: aether volume migrate ${nameOfVolume(world, stray.id)} --to ${first.row.node}`,
+    `the users of ${name} run on one node, but ${firstName} is on ${first.row.node}, and ${strayName} on ${stray.row.node}`,
+    `first: aether volume migrate ${strayName} --to ${first.row.node}`,
   );
 }
 

@@ -1,4 +1,7 @@
-/** Conditions write the ids of workloads. Whoever gets the alert knows the names of the blueprint, and may have several services that are called `db`. */
+/**
+ * Conditions write the ids of workloads. Whoever gets the alert knows the names of the blueprint, and may have several
+ * services that are called `db`.
+ */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { nameOfVolume, typableName } from "../../workloads/names/resolve.ts";

@@ -250,7 +250,8 @@ function explainSetHold(world: World, workload: string, slot: string, spec: Work
   const failed = jobsOfSet(world, hold).find(({ row }) => row.state === "failed" && row.set?.passed === "stopped");
   if (failed === undefined) return `it starts when all volumes of restore ${hold.row.set?.id} are restored`;
   const name = applicationOfSpec(world, spec) ?? workload;
-  return `the restore of ${nameOfVolume(world, failed.row.volume)} has failed, and other volumes may be restored; see: aether app backup list ${name}`;
+  const volumeName = nameOfVolume(world, failed.row.volume);
+  return `the restore of ${volumeName} has failed, and other volumes may be restored; see: aether app backup list ${name}`;
 }
 
 function explainUnreadyData(world: World, stem: string): string | null {
@@ -258,16 +259,21 @@ function explainUnreadyData(world: World, stem: string): string | null {
   if (restore !== undefined)
     return `${nameOfVolume(world, restore.row.volume)} is being ${restore.row.task.kind === "clone" ? "cloned" : "restored"} by job ${restore.id}`;
   const [torn] = world.by(volumeJobs, "torn", stem);
-  if (torn?.row.vm?.isNew === true)
-    return `its restore has failed: ${torn.row.outcome.fault}. To remove it: aether workload remove ${nameOfWorkload(world, stem.split(".")[0] ?? stem)} --purge --volumes`;
+  if (torn?.row.vm?.isNew === true) {
+    const workloadName = nameOfWorkload(world, stem.split(".")[0] ?? stem);
+    return `its restore has failed: ${torn.row.outcome.fault}. To remove it: aether workload remove ${workloadName} --purge --volumes`;
+  }
   if (torn !== undefined) {
-    const choices = `To finish: aether workload restore ${nameOfWorkload(world, stem)}; to start it as it is: aether volume job cancel ${nameOfVolume(world, torn.id)}`;
+    const cancel = `aether volume job cancel ${nameOfVolume(world, torn.id)}`;
+    const choices = `To finish: aether workload restore ${nameOfWorkload(world, stem)}; to start it as it is: ${cancel}`;
     return `a restore was cut short, so its disks may be of two moments. ${choices}`;
   }
   const [snapshot] = world.by(vmSnapshots, "reverting", stem);
   if (snapshot === undefined) return null;
   const name = snapshotNameOf(snapshot.id);
-  const ways = `To finish: aether workload restore ${nameOfWorkload(world, stem)} --snapshot ${name}; to start it as it is: aether workload snapshot remove ${nameOfWorkload(world, stem)} ${name}`;
+  const instanceName = nameOfWorkload(world, stem);
+  const finish = `aether workload restore ${instanceName} --snapshot ${name}`;
+  const ways = `To finish: ${finish}; to start it as it is: aether workload snapshot remove ${instanceName} ${name}`;
   return `a revert was cut short, so its disks may be of two moments. ${ways}`;
 }
 

@@ -162,10 +162,10 @@ const forEachCopy =
     const verdicts = turn.planned.to.map((node) => {
       const copy = copyOn(turn.volume.row, node);
       if (copy === undefined || copy.state === "leaving") return failed(`its copy on ${node} is gone`);
-      if (copy.state === "diverged")
-        return failed(
-          `its copy on ${node} was written to (split brain), and stays until: aether volume remove ${nameOfVolume(turn.world, turn.planned.id)} --copy ${node}`,
-        );
+      if (copy.state === "diverged") {
+        const remove = `aether volume remove ${nameOfVolume(turn.world, turn.planned.id)} --copy ${node}`;
+        return failed(`its copy on ${node} was written to (split brain), and stays until: ${remove}`);
+      }
       return isPresent(turn.world, copy) ? check(turn, copy) : waiting(`${node} does not answer`);
     });
     return verdicts.find(({ is }) => is === "failed") ?? verdicts.find(({ is }) => is === "waiting") ?? done;

@@ -171,9 +171,10 @@ function choosePeers(world: World, volume: Volume, { copies, to }: UpgradeReques
   if (fit.length >= needed)
     return fit.toSorted((a, b) => lacksBackups(a) - lacksBackups(b) || isNear(a) - isNear(b)).slice(0, needed);
   const reasons = unfit.slice(0, 3).map((node) => `; ${whyNotPeer(world, volume, node, copies)}`);
+  const more = `${needed} more ${needed === 1 ? "node" : "nodes"}`;
   return reject(
     "conflict",
-    `${nameOfVolume(world, id)} needs ${needed} more ${needed === 1 ? "node" : "nodes"} with DRBD, and has ${fit.length} to choose from${reasons.join("")}`,
+    `${nameOfVolume(world, id)} needs ${more} with DRBD, and has ${fit.length} to choose from${reasons.join("")}`,
     "give the agents AETHER_DRBD, AETHER_DRBD_SECRET and AETHER_LVM; see: aether node list",
   );
 }

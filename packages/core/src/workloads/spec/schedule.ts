@@ -28,7 +28,7 @@ export function nextDueTime({ cron, timeZone }: Schedule, after: number): number
   // Within an hour of a change of clocks, the next time may be one of the clock before the change, or of the clock after it.
   const nearby = [after - hourMs, after, after + hourMs].map((time) => DateTime.makeZonedUnsafe(time, { timeZone: zone }));
   const offsets = new Set(nearby.map(DateTime.zonedOffset));
-  const dueTimes = [...offsets].flatMap((offsetMs) => findDueTimes(calendar, zone, new Date(after + offsetMs), after));
+  const dueTimes = [...offsets].flatMap((offsetMs) => findDueTimes(calendar, zone, after + offsetMs, after));
   return dueTimes.length === 0 ? null : Math.min(...dueTimes);
 }
 
@@ -45,7 +45,8 @@ export const isTimeZone = (timeZone: string): boolean => Option.isSome(DateTime.
 function makeCalendar(fields: readonly string[]): Calendar {
   const [days = "", , weekdays = ""] = fields.slice(-3);
   // A step over the weekdays goes on to 7, which is Sunday. `croner` would stop at Saturday.
-  const pattern = fields.with(-1, weekdays.replaceAll(/(?<=^|,)(\w+)\//g, "$1-7/")).join(" ");
+  const upToSunday = weekdays.replaceAll(/(?<=^|,)(\w+)\//g, "$1-7/");
+  const pattern = [...fields.slice(0, -1), upToSunday].join(" ");
   // As in every cron, a day must match both fields if one begins with `*`, and otherwise either.
   const options = { utcOffset: 0, sloppyRanges: true, domAndDow: days.startsWith("*") || weekdays.startsWith("*") };
   return { cron: new Cron(pattern, options), isHourly: new CronPattern(pattern, undefined, options).hour.every(Boolean) };
@@ -55,8 +56,9 @@ function makeCalendar(fields: readonly string[]): Calendar {
  * A time that the clocks skip comes due that much later. A time that they repeat comes due once, unless the schedule runs in every hour.
  * Given the zone, `croner` would run some nightly jobs twice, and leave others out.
  */
-function findDueTimes(calendar: Calendar, timeZone: DateTime.TimeZone, wallTime: Date, after: number): readonly number[] {
+function findDueTimes(calendar: Calendar, timeZone: DateTime.TimeZone, wallMs: number, after: number): readonly number[] {
   const passes = calendar.isHourly ? (["compatible", "later"] as const) : (["compatible"] as const);
+  const wallTime = DateTime.toDateUtc(DateTime.makeUnsafe(wallMs));
   for (let next = calendar.cron.nextRun(wallTime); next !== null; next = calendar.cron.nextRun(next)) {
     const wall = next;
     const dueTimes = passes

@@ -52,9 +52,10 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
     [StopWorkload.type]: `to stop its service: aether app stop ${name}`,
     [StartWorkload.type]: `to start its service: aether app start ${name}`,
   };
+  const serviceName = nameOfWorkload(world, owner.id);
   const hint =
     hints[command] ??
-    `use: aether app scale ${nameOfWorkload(world, owner.id)} --instances N, aether app rollback ${nameOfWorkload(world, owner.id)}, or aether app remove ${nameOfWorkload(world, owner.id)}`;
+    `use: aether app scale ${serviceName} --instances N, aether app rollback ${serviceName}, or aether app remove ${serviceName}`;
   return reject("conflict", `workload ${workload.id} belongs to the application ${owner.row.application}`, hint);
 }
 

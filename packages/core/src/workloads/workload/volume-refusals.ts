@@ -132,7 +132,8 @@ function limitRefusal(world: World, volume: Volume, entry: Entry, { template }: 
   if (isReader(entry) || entry.sizeBytes <= volume.row.sizeBytes) return null;
   const usedBytes = findReportedBytes(world, volume.row.node, volume.id) ?? 0;
   if (usedBytes < entry.sizeBytes || !canBeLimited(world, template.kind, asMigrated(entry, volume.row))) return null;
-  const message = `volume ${nameOfVolume(world, volume.id)} holds ${bytesText(usedBytes)}, and a size of ${bytesText(entry.sizeBytes)} would be its limit`;
+  const volumeName = nameOfVolume(world, volume.id);
+  const message = `volume ${volumeName} holds ${bytesText(usedBytes)}, and a size of ${bytesText(entry.sizeBytes)} would be its limit`;
   return reject("conflict", message, "write a larger size");
 }
 

@@ -15,7 +15,8 @@ export async function verifyLogs(job: Job, logs: readonly VolumeLog[], percent: 
       await (await openLog(job, log)).read(sample, {});
     } catch (cause) {
       if (!(cause instanceof DamagedPiece)) throw cause;
-      const remedy = `delete that file, which leaves a gap up to the next backup, and run: aether volume backup create ${job.order.fullName ?? job.order.volume}`;
+      const volumeName = job.order.fullName ?? job.order.volume;
+      const remedy = `delete that file, which leaves a gap up to the next backup, and run: aether volume backup create ${volumeName}`;
       throw new Error(`${cause.message}; no restore gets past it, so ${remedy}`, { cause });
     }
   }
