@@ -1,5 +1,5 @@
 /** Generates the pages of docs/reference/cli/ from the command table. */
-import { formatArgument, globalFlags, type CommandSpec, type Flag, type Group } from "./base/terminal/command.ts";
+import { formatArgument, globalFlags, type Argument, type CommandSpec, type Flag, type Group } from "./base/terminal/command.ts";
 import { listHeadings } from "./base/terminal/headings.ts";
 import { findByPath } from "./base/terminal/parse.ts";
 
@@ -51,56 +51,99 @@ ${exitMeanings.map(([code, meaning]) => `| ${code} | ${meaning} |`).join("\n")}
 ${variables.map(([name, meaning]) => `| \`${name}\` | ${meaning} |`).join("\n")}
 `;
 
+/** An argument or a flag, as an item of a list. */
+interface Option {
+  /** `NAME`, or `--timeout`. */
+  readonly name: string;
+  readonly item: string;
+}
+
+/** A flag that so many commands explain in the same words stands in the index. */
+const indexUsesMin = 5;
+
 /** Every page of the folder, by its file's name: the index, and one for each top-level word. */
 export function renderReferencePages(commands: readonly CommandSpec[], groups: readonly Group[]): ReadonlyMap<string, string> {
   const words = listHeadings(commands, groups).flatMap(([, own]) => own);
+  const listed = commands.filter(({ hidden }) => hidden !== true);
+  const allFlags = listed.flatMap(({ flags }) => flags.map(describeFlag));
+  const inIndex = findShared(allFlags, indexUsesMin);
   return new Map([
-    ["README.md", renderReference(commands, groups)],
-    ...words.map((word) => [`${word}.md`, renderWord(word, commands, groups)] as const),
+    ["README.md", renderIndex(commands, groups, inIndex)],
+    ...words.map((word) => [`${word}.md`, renderWord(word, listed, groups, inIndex)] as const),
   ]);
 }
 
-/** The index. */
-export function renderReference(commands: readonly CommandSpec[], groups: readonly Group[]): string {
+/** For each name, its most frequent explanation. A name has only one, so that a command can refer to it by the name. */
+function findShared(options: readonly Option[], usesMin: number): readonly Option[] {
+  const byFrequency = [...Map.groupBy(options, (option) => option.item).values()].toSorted((a, b) => b.length - a.length);
+  const frequent = byFrequency.filter((uses) => uses.length >= usesMin).map((uses) => uses[0]!);
+  const firsts = frequent.filter((option) => option === frequent.find(({ name }) => name === option.name));
+  return firsts.toSorted((a, b) => a.name.localeCompare(b.name, "en"));
+}
+
+const isAmong = (options: readonly Option[], option: Option): boolean => options.some((each) => each.item === option.item);
+
+function renderIndex(commands: readonly CommandSpec[], groups: readonly Group[], inIndex: readonly Option[]): string {
   const parts = listHeadings(commands, groups).map(([title, words]) => {
     const rows = words.map((word) => row([`[${word}](${word}.md)`, findByPath([word], [...groups, ...commands])?.summary ?? ""]));
     return `## ${title}\n\n${row(["command", "for"])}|---|---|\n${rows.join("")}`;
   });
-  return [intro, ...parts, `## Flags of every command\n\n${flagTable(globalFlags)}`, conventions].join("\n");
+  return [
+    intro,
+    ...parts,
+    `## Flags of every command\n\n${renderOptions(globalFlags.map(describeFlag))}`,
+    `## Common flags\n\nA command names those that it takes.\n\n${renderOptions(inIndex)}`,
+    conventions,
+  ].join("\n");
 }
 
 /** The page of one top-level word, such as `cluster`, with every command below it. */
-function renderWord(word: string, commands: readonly CommandSpec[], groups: readonly Group[]): string {
+function renderWord(word: string, listed: readonly CommandSpec[], groups: readonly Group[], inIndex: readonly Option[]): string {
   const summary = findByPath([word], groups)?.summary;
-  const parts = commands.filter(({ path, hidden }) => hidden !== true && path[0] === word).map(renderCommand);
-  const lead = `${summary === undefined ? "" : `${summary}. `}Generated; the [index](README.md) has the exit codes and the common flags.`;
-  return [`# aether ${word}\n\n${lead}\n`, ...parts].join("\n");
+  const commands = listed.filter(({ path }) => path[0] === word);
+  const options = commands.flatMap(({ flags }) => flags.map(describeFlag)).filter((option) => !isAmong(inIndex, option));
+  const onPage = findShared(options, 2);
+  return [
+    `# aether ${word}\n`,
+    `${summary === undefined ? "" : `${summary}. `}Generated; the [index](README.md) has the exit codes.\n`,
+    ...commands.map((command) => renderCommand(command, inIndex, onPage)),
+    ...(onPage.length === 0 ? [] : [`## Shared flags\n\n${renderOptions(onPage)}`]),
+  ].join("\n");
 }
 
-function renderCommand(command: CommandSpec): string {
+function renderCommand(command: CommandSpec, inIndex: readonly Option[], onPage: readonly Option[]): string {
   const examples = command.examples.map(({ line, about }) => (about === "" ? line : `${line}   # ${about}`));
-  const { flags } = command;
+  const usage = ["aether", ...command.path, ...command.args.map(formatArgument)].join(" ");
+  const options = command.flags.map(describeFlag);
+  const ownFlags = options.filter((option) => !isAmong([...inIndex, ...onPage], option));
+  const own = [...command.args.map(describeArgument), ...ownFlags];
+  const referTo = (link: string, shared: readonly Option[]): readonly string[] => {
+    const names = options.filter((option) => isAmong(shared, option)).map(({ name }) => `\`${name}\``);
+    return names.length === 0 ? [] : [`${link}: ${names.join(", ")}.\n`];
+  };
   return [
-    `## aether ${[...command.path, ...command.args.map(formatArgument)].join(" ")}\n`,
+    `## ${usage}\n`,
     `${command.summary}.${command.about === undefined ? "" : ` ${command.about.replaceAll("\n", " ")}`}\n`,
-    `\`\`\`sh\n${examples.join("\n")}\n\`\`\`\n`,
-    ...(command.args.length === 0 ? [] : [argumentTable(command)]),
-    ...(flags.length === 0 ? [] : [flagTable(flags)]),
+    ...(examples.every((example) => example === usage) ? [] : [`\`\`\`sh\n${examples.join("\n")}\n\`\`\`\n`]),
+    ...(own.length === 0 ? [] : [renderOptions(own)]),
+    ...referTo("[Shared flags](#shared-flags)", onPage),
+    ...referTo("[Common flags](README.md#common-flags)", inIndex),
   ].join("\n");
 }
 
 const row = (cells: readonly string[]): string => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
 
-const argumentTable = (command: CommandSpec): string =>
-  `${row(["argument", "means"])}|---|---|\n${command.args.map(({ name, about }) => row([name.toUpperCase(), about])).join("")}`;
+const renderOptions = (options: readonly Option[]): string => options.map(({ item }) => `- ${item}\n`).join("");
 
-function flagTable(flags: readonly Flag[]): string {
-  const lines = flags.map((flag) => {
-    const value = flag.kind === "switch" ? "" : ` ${flag.placeholder ?? "VALUE"}`;
-    const names = [...(flag.short === undefined ? [] : [`-${flag.short}`]), `--${flag.name}`].map(
-      (name) => `\`${name}${value}\``,
-    );
-    return row([names.join(", "), flag.about + (flag.required === true ? " (required)" : "")]);
-  });
-  return `${row(["flag", "means"])}|---|---|\n${lines.join("")}`;
+const describeArgument = ({ name, about }: Argument): Option => ({
+  name: name.toUpperCase(),
+  item: `\`${name.toUpperCase()}\`: ${about}`,
+});
+
+function describeFlag(flag: Flag): Option {
+  const name = `--${flag.name}`;
+  const short = flag.short === undefined ? "" : `\`-${flag.short}\`, `;
+  const value = flag.kind === "switch" ? "" : ` ${flag.placeholder ?? "VALUE"}`;
+  const required = flag.required === true ? " (required)" : "";
+  return { name, item: `${short}\`${name}${value}\`: ${flag.about}${required}` };
 }

@@ -26,9 +26,14 @@ export const clientRoutesSource = (groups: readonly RouteGroup[], typeOf: (group
 export const isCall = ({ raw, success }: Route): boolean =>
   success !== undefined && (raw ?? "application/json") === "application/json";
 
-/** The table in docs/reference/http-api.md. */
+/** The table in docs/reference/http-api.md. It names a route's roles only where they are not the usual ones of its method. */
 export const routeTable = (routes: readonly Route[]): string =>
-  ["| route | roles | what |", "|---|---|---|", ...routes.map(routeRow)].join("\n");
+  ["| route | what |", "|---|---|", ...routes.map(routeRow)].join("\n");
 
-const routeRow = ({ method, path, roles, raw, always, summary }: Route): string =>
-  `| \`${raw === "websocket" ? "WS" : method} ${path}\` | ${roles.join(", ")} | ${summary}${always === true ? " (always)" : ""} |`;
+function routeRow({ method, path, roles, raw, always, summary }: Route): string {
+  const verb = raw === "websocket" ? "WS" : method;
+  const usualRoles = verb === "GET" ? "member, operator, viewer" : "operator";
+  const ownRoles = roles.join(", ");
+  const notes = `${ownRoles === usualRoles ? "" : ` (roles: ${ownRoles})`}${always === true ? " (always)" : ""}`;
+  return `| \`${verb} ${path}\` | ${summary}${notes} |`;
+}

@@ -61,7 +61,7 @@ A complete example for each provider is in \`fixtures/clusters/\`.
 export const renderReference = (): string => [head, references, ...[...sections.values()].map(renderSection)].join("\n");
 
 function renderSection({ name, doc, keys }: SectionDoc): string {
-  const columns = ["key", "type", "when left out", "meaning", "for example", "changes in a running cluster"];
+  const columns = ["key, with an example", "meaning", "value", "when left out", "changes in a running cluster"];
   const rows = [...keys].map(([key, about]) => renderKey(name, key, about));
   return `## ${headerOf(name)}\n\n${doc}\n\n${renderTable(columns, rows)}`;
 }
@@ -73,17 +73,12 @@ function changeText(key: string): string {
   return { now: "at once", machines: "for new machines", restart: "with a restart", scale: "by `aether cluster scale`" }[change];
 }
 
-function renderKey(
-  section: string,
-  key: string,
-  { type, doc, rule, example, default: otherwise, secret }: KeyDoc,
-): readonly string[] {
+function renderKey(section: string, key: string, { doc, rule, example, default: otherwise, secret }: KeyDoc): readonly string[] {
   const cells = [
-    `\`${key}\``,
-    secret === true ? `${type}, secret` : type,
-    otherwise ?? "**required**",
-    `${doc} Rule: ${rule}.`,
     `\`${key} = ${example}\``,
+    doc,
+    secret === true ? `${rule}; secret` : rule,
+    otherwise ?? "**required**",
     changeText(`${section}.${key}`),
   ];
   return cells.map((cell) => cell.replaceAll("|", "\\|"));

@@ -1,7 +1,7 @@
 /** Renders the tables of docs/reference/workload-toml.md, which follow its written introduction, and the rows of the tenants' guide. */
 import { renderKeyTable } from "../../config/toml/reference.ts";
 import { containerKeys } from "../spec/keys/container.ts";
-import type { TenantAccess, WorkloadKeys } from "../spec/keys/declaration.ts";
+import type { Section, TenantAccess, WorkloadKeys } from "../spec/keys/declaration.ts";
 import { machineKeys } from "../spec/keys/machine.ts";
 import { placingKeys, runKeys } from "../spec/keys/run.ts";
 import { headerOf, sections, sectionsByName, topKeys } from "./schema.ts";
@@ -14,10 +14,17 @@ export const renderKeys = (): string =>
     renderKeyTable("Where it runs", "See also [`[constraints]`](#constraints).", placingKeys),
     renderKeyTable("Containers", "Only for a [container](../guides/workloads/containers.md).", containerKeys),
     renderKeyTable("Machines", 'Only with `kind = "vm"`.', machineKeys),
-    ...[...sectionsByName].map(([name, { doc, keys, entriesMax }]) =>
-      renderKeyTable(headerOf(name), entriesMax === undefined ? doc : `${doc} At most ${entriesMax} entries.`, keys),
-    ),
+    ...[...sectionsByName].map(([name, section]) => renderSection(name, section)),
   ].join("\n");
+
+function renderSection(name: string, { doc, keys, entriesMax }: Section): string {
+  if (name === "readiness") {
+    const healthKeys = new Set<unknown>(Object.values(sections.health.keys));
+    const own = Object.entries(keys).filter(([, key]) => !healthKeys.has(key));
+    return renderKeyTable(headerOf(name), `${doc} Its other keys are those of [\`[health]\`](#health).`, Object.fromEntries(own));
+  }
+  return renderKeyTable(headerOf(name), entriesMax === undefined ? doc : `${doc} At most ${entriesMax} entries.`, keys);
+}
 
 /** The rows of "Which keys a tenant's people may set" in docs/reference/tenant-keys.md, without those of a blueprint. */
 export function renderTenantRows(): string {
