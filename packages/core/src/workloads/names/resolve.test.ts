@@ -21,6 +21,12 @@ class NamesBench extends StakesBench {
     this.apply([ServiceDeclared.of(`${application}-${shortName}`, { application, tenant, stage: null, settings, shortName })]);
   }
 
+  /** Its volume is kept. */
+  removeDatabase(): void {
+    this.must({ type: "RemoveService", id: "db" });
+    for (let step = 0; step < 4; step++) this.must({ type: "ReconcileService", id: "db" }, { role: "member", name: "n1" });
+  }
+
   means(word: string, kind: NameKind = "workload", caller = operator.name): string {
     const matches = resolveName(this.world, { name: caller }, word, kind);
     return matches.map(({ id, fullName }) => `${fullName}=${id}`).join(" ");
@@ -79,8 +85,7 @@ describe("a name in a command", () => {
   it("is ambiguous for a volume while a removed application keeps one", () => {
     const bench = new NamesBench();
     bench.add("blog", "db");
-    bench.must({ type: "RemoveService", id: "db" });
-    for (let step = 0; step < 4; step++) bench.must({ type: "ReconcileService", id: "db" }, { role: "member", name: "n1" });
+    bench.removeDatabase();
     expect(bench.world.get(services, "db")).toBeUndefined();
     expect(bench.means("db")).toBe("blog/db=blog-db");
     expect(bench.means("db.0.data", "volume")).toBe("blog/db.0.data=blog-db.0.data shop/db.0.data=db.0.data");
@@ -106,6 +111,14 @@ describe("a volume", () => {
       const name = nameOfVolume(bench.world, id);
       expect(bench.means(name, "volume")).toBe(`${name}=${id}`);
     }
+  });
+
+  it("that is kept does not get the name that another tenant's service has by now", () => {
+    const bench = new NamesBench();
+    bench.add("shop", "db", "red");
+    bench.removeDatabase();
+    const names = ["db.0.data", "shop-db.0.data"].map((id) => nameOfVolume(bench.world, id));
+    expect(names.map((name) => bench.means(name, "volume"))).toEqual(["db.0.data=db.0.data", "shop/db.0.data=shop-db.0.data"]);
   });
 
   it("that stands alone does not get the name of the service that has its id", () => {

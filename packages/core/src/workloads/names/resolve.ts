@@ -19,7 +19,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { findKeptByName, keptNameOf } from "./kept.ts";
-import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
+import { findByShortName, idOfName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
 import { chooseTypable, splitEnding, type NameKind, type NameMatch } from "./words.ts";
 import { findApplicationVolumes, fullNameOfVolume, hasApplicationSlot } from "./application-volumes.ts";
 
@@ -52,7 +52,7 @@ export function fullNameOfPart(world: World, id: string): string | undefined {
   if (ofVolume !== undefined || hasApplicationSlot(id)) return ofVolume;
   const { name: stem, ending } = splitEnding(id);
   const owner = world.get(workloads, stem)?.row.spec.service ?? stem;
-  const holder = scopedNameOf(world, owner) ?? keptNameOf(world, stem);
+  const holder = scopedNameOf(world, owner) ?? findUntakenKeptName(world, stem);
   return holder && `${joinFullName(holder.application, holder.name)}${stem.slice(holder.id.length)}${ending}`;
 }
 
@@ -90,6 +90,13 @@ export function nameManyVolumes(world: World): (id: string) => string {
     stems.set(stem, name);
     return name + ending;
   };
+}
+
+/** Another tenant's service may have the full name by now. A hint with that name would delete the data of that service. */
+function findUntakenKeptName(world: World, id: string): Holder | undefined {
+  const kept = keptNameOf(world, id);
+  const present = kept && idOfName(world, kept.application, kept.name);
+  return present === undefined ? kept : undefined;
 }
 
 const withEnding = ({ id, fullName }: NameMatch, ending: string): NameMatch => ({ id: id + ending, fullName: fullName + ending });
