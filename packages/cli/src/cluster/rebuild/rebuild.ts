@@ -25,7 +25,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
-import { describeServing, requireAllBack } from "../../storage/recovery/bring-back.ts";
+import { describeServing, isAllBack, requireAllBack } from "../../storage/recovery/bring-back.ts";
 import { restoreLostVolumes } from "../../storage/recovery/restore-lost.ts";
 import type { Session } from "../../storage/backup/api.ts";
 import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
@@ -153,7 +153,7 @@ async function restoreApplications(session: Session, { journal }: Steps, origin:
   if (call.text("from-backup") === undefined) shell.err(await resumeRestoredRules(api));
   shell.err(await askForSuspendedSources(api));
   // While something is missing, the old cluster's last commit stays the newest, so that another attempt begins from it too.
-  const isPushed = remote === "checked" && notBack.length === 0 && down.length === 0 && (await continueBackups(session));
+  const isPushed = remote === "checked" && isAllBack(notBack, down) && (await continueBackups(session));
   const lastSteps = isPushed ? [pointNames] : [pointNames, appendByHand];
 
   // An interrupted run may have restored them all.

@@ -10,7 +10,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { followJob, readCatalog, requestJob, requireSuccess, type Session } from "../backup/api.ts";
 import { awaitPromotion } from "../volume/promote.ts";
 import { formatRestoredSecrets } from "../backup/secrets-text.ts";
-import type { Ending } from "../../base/placement/await-serving.ts";
+import { failsRequests, type Ending } from "../../base/placement/await-serving.ts";
 import { bringVolumesBack, type NotBack, type RecoveryClient } from "@aether/core/internal/storage/recovery/bring-back";
 
 export type { NotBack };
@@ -52,6 +52,10 @@ export async function awaitJob(session: Session, id: string): Promise<JobShown> 
 /** The end of a result's line. */
 export const describeServing = ({ state }: Ending): string =>
   state === "serves" || state === "paused" ? ", and all serves" : "";
+
+/** Failing requests do not count: another attempt would restore the same data, and some programs always fail their front page. */
+export const isAllBack = (notBack: readonly LooseEnd[], down: readonly Outage[]): boolean =>
+  notBack.length === 0 && down.every(failsRequests);
 
 /** `awaitServing` has printed what is down. */
 export function requireAllBack(notBack: readonly LooseEnd[], down: readonly Outage[]): void {
