@@ -3,10 +3,10 @@ import { assistant, ProposalBench } from "@aether/core/internal/sources/proposal
 import { blueprintText, workloadText } from "@aether/core/internal/sources/testing/apply-bench";
 import { volumeText } from "@aether/core/internal/sources/testing/stakes-bench";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { FilePlanParts } from "./plan-file.ts";
 import { proposalHandlers } from "./proposal-handlers.ts";
-import { showProposal } from "./show-proposal.ts";
+import { showProposal, showSubmittedChanges } from "./show-proposal.ts";
 import { blueprint, imageLine } from "@aether/core/internal/sources/scope/testing/scope-bench";
 
 const partsOf = (bench: ProposalBench) =>
@@ -72,5 +72,29 @@ it("a new service gets the id that its author's scope has chosen, whoever review
   expect(await showProposal(partsOf(bench), id, operator)).toMatchObject({ refusal: null });
   expect(bench.try({ type: "ApproveProposal", id })).toMatchObject({
     events: expect.arrayContaining([expect.objectContaining({ type: "ServiceDeclared", id: "shop-blog-web" })]),
+  });
+});
+
+describe("the changes as they were submitted, for somebody whose scope is newer than the proposal", () => {
+  function proposeForShop(others: Record<string, string>) {
+    const bench = new ProposalBench();
+    bench.run({ "shop.toml": blueprintText("shop"), "blog.toml": blueprintText("blog") });
+    return { bench, id: bench.propose({ "shop.toml": blueprintText("shop", "cpu = 2"), ...others }, { as: operator }) };
+  }
+
+  async function readAsAda(others: Record<string, string>, earlierScope?: readonly string[]) {
+    const { bench: past } = proposeForShop(others);
+    const { bench: present, id } = proposeForShop(others);
+    if (earlierScope !== undefined) past.add("ada", { scope: { applications: earlierScope } });
+    const ada = present.add("ada", { scope: { applications: ["shop"] } });
+    return showSubmittedChanges(partsOf(present), async () => past, id, ada);
+  }
+
+  it("are shown if that scope has all of the files", async () => {
+    expect(await readAsAda({}, ["wiki"])).toMatchObject({ changes: [{ name: "shop" }] });
+  });
+
+  it("are refused if a file is another application's", async () => {
+    expect(await readAsAda({ "blog.toml": blueprintText("blog") })).toMatchObject({ reason: "forbidden" });
   });
 });

@@ -21,6 +21,7 @@ import {
 } from "@aether/core/internal/sources/proposal/review";
 import { summariseProposal, type ProposalShown } from "@aether/core/internal/sources/proposal/routes";
 import { proposals, type OpenProposal } from "@aether/core/internal/sources/proposal/state";
+import { planRefusal as scopeRefusal } from "@aether/core/internal/sources/scope/command-decisions";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { describeChange, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
 import { asOperator, withFit, type PlanParts } from "./plan-handlers.ts";
@@ -78,7 +79,10 @@ export async function showSubmittedChanges(
   const row = world.get(proposals, id)?.row;
   if (row?.state !== "open") return reject("not_found", `the log lacks the submission of proposal ${id}`, "see: aether events");
 
-  const context = { ...asOperator(parts, caller), authorScope: row.scope };
+  // The rows of that time do not have the caller's scope. So the present ones admit the caller, and the plan is made as the author.
+  const refusal = scopeRefusal(parts.store.world, caller, row.request);
+  if (refusal !== null) return refusal;
+  const context = { ...asOperator(parts, { ...caller, name: row.author }), authorScope: row.scope };
   const planned = planProposal(registry, world, row.request, context);
   if ("rejected" in planned) return planned;
   const visible = mayReadValues(caller) ? planned : hidePlan(world, row, planned, context);
