@@ -1,6 +1,12 @@
 /** Answers whether applications serve. The entrances' counts are in no row, so the member asks for them. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { decideServing, listInScope, listToVisit, type Visit } from "@aether/core/internal/delivery/application/serving";
+import {
+  decideServing,
+  listInScope,
+  listToVisit,
+  visitFor,
+  type Visit,
+} from "@aether/core/internal/delivery/application/serving";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { findingRoutes, visitedServicesMax } from "@aether/core/internal/monitoring/finding/routes";
 import { maySeeThing } from "@aether/core/internal/monitoring/finding/visibility";
@@ -30,7 +36,7 @@ export function servingHandler(): Handler<Parts> {
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
     const toVisit = query.visit === "false" ? [] : listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
-    const visits = await Promise.all(toVisit.map(async (id) => [id, await visit(parts, id)] as const));
+    const visits = await Promise.all(toVisit.map(async (id) => [id, visitFor(caller, await visit(parts, id))] as const));
     return { index, ...decideServing(world, ids, new Map(visits), parts.clock()) };
   });
 }

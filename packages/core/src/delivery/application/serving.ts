@@ -7,6 +7,8 @@
  *
  * Requests say nothing about a service that the operator has put into maintenance, or from which they have taken something that it needs.
  */
+import type { Identity } from "../../kernel/event.ts";
+import { mayReadValues } from "../../kernel/private-fields.ts";
 import type { World } from "../../kernel/world.ts";
 import { listNeeded } from "../../scheduling/workload/trace.ts";
 import { scopeOfVolume } from "../../storage/backup/sets/scope.ts";
@@ -61,6 +63,10 @@ export function decideServing(world: World, ids: readonly string[], visits: Read
   const isPaused = ids.length === 0 || ids.some((id) => isHeldBack(world, id));
   return { state: isPaused ? "paused" : "serves", outages };
 }
+
+/** The path that a visitor has asked for may hold a token, as that of a link to reset a password does. */
+export const visitFor = (reader: Pick<Identity, "role">, visit: Visit): Visit =>
+  mayReadValues(reader) ? visit : { ...visit, visitors: { ...visit.visitors, failedPaths: [] } };
 
 export function listInScope(world: World, scope: ServingScope): readonly string[] {
   const { application, volumes = [], workloads: named = [] } = scope;

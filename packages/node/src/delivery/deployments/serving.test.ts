@@ -1,5 +1,11 @@
 /** Whether an application serves, by its rows and by what its entrance sees. */
-import { decideServing, listInScope, listToVisit, type ServingScope } from "@aether/core/internal/delivery/application/serving";
+import {
+  decideServing,
+  listInScope,
+  listToVisit,
+  visitFor,
+  type ServingScope,
+} from "@aether/core/internal/delivery/application/serving";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import { frontPageTopic } from "@aether/core/internal/delivery/routing/front-page";
 import { describe, expect, it } from "vitest";
@@ -18,9 +24,11 @@ interface Outside {
   /** Null: the entrance is too old for the question. */
   readonly frontPage?: number | null;
   readonly scope?: ServingScope;
+  readonly role?: "operator" | "viewer";
 }
 
-async function decide({ world, clock }: Site, { clients = [], frontPage = 200, scope = { application: "shop" } }: Outside = {}) {
+async function decide({ world, clock }: Site, outside: Outside = {}) {
+  const { clients = [], frontPage = 200, scope = { application: "shop" }, role = "operator" } = outside;
   let steps = 1;
   const read = () => {
     const counts = clients.map(([requests, errors]) => ({
@@ -38,7 +46,9 @@ async function decide({ world, clock }: Site, { clients = [], frontPage = 200, s
   const ask = async ({ topic }: Question) => [{ name: "edge", body: topic === frontPageTopic ? pages : read() }];
   const ports = { world, ask, sleep: async () => steps++ };
   const ids = listInScope(world, scope);
-  const visits = listToVisit(world, ids, clock.now()).map(async (id) => [id, await visitService(ports, id)] as const);
+  const visits = listToVisit(world, ids, clock.now()).map(
+    async (id) => [id, visitFor({ role }, await visitService(ports, id))] as const,
+  );
   const { state, outages } = decideServing(world, ids, new Map(await Promise.all(visits)), clock.now());
   return { verdict: [state, ...outages.map(({ name, why }) => `${name}: ${why}`)].join("; "), waits: steps - 1 };
 }
@@ -62,6 +72,11 @@ describe("an application whose instances are ready", () => {
   it("is down if its visitors' writes fail, whatever its front page says", async () => {
     const { verdict } = await decide(await shop(), { clients: [[3, 1]] });
     expect(verdict).toBe("down; shop/web: it answers its visitors with errors, as at /order");
+  });
+
+  it("does not tell a viewer which paths its visitors ask for", async () => {
+    const { verdict } = await decide(await shop(), { clients: [[3, 1]], role: "viewer" });
+    expect(verdict).toBe("down; shop/web: it answers its visitors with errors");
   });
 
   it("serves as soon as some visitors are served, whatever its front page says", async () => {
