@@ -33,6 +33,7 @@ const VolumeAtStake = Schema.Struct({
   owner: Schema.NullOr(Text),
   newOwner: Schema.optionalKey(Text),
   insteadOf: Schema.optionalKey(Text),
+  insteadOfName: Schema.optionalKey(Text),
   renameHint: Schema.optionalKey(Text),
   copiesOn: Schema.optionalKey(Texts),
   isSetAside: Schema.optionalKey(Schema.Boolean),

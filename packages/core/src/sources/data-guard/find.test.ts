@@ -1,5 +1,7 @@
+import * as Schema from "effect/Schema";
 import { describe, expect, it } from "vitest";
 import { AgentLost } from "../../cluster/agent/events.ts";
+import { StakesShape } from "../../cluster/consent/commands.ts";
 import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-bench.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
@@ -104,6 +106,12 @@ describe("a blueprint", () => {
   it("asks about a renamed volume before any workload has the new spec", () => {
     const bench = withFiles(shop("db", serviceVolumeText()));
     expect(bench.stakes(shop("db", serviceVolumeText("pgdata")), owned).asks).toEqual(["db.0.data"]);
+  });
+
+  it("names the volume that has the data in full, also in the API's answer", () => {
+    const { plan } = withFiles(shop("db", serviceVolumeText())).planned(shop("db", serviceVolumeText("pgdata")), owned);
+    const answered = Schema.encodeUnknownSync(StakesShape)(plan.stakes);
+    expect(formatStakes(answered)).toContain("volume shop/db.0.pgdata starts empty; the data is in shop/db.0.data");
   });
 
   it("asks about a renamed service, and not about a second service with a volume of the same name", () => {
