@@ -47,6 +47,9 @@ export interface MadePlan {
   readonly upload: () => Promise<void>;
 }
 
+/** The objects as the files declare them, before their images and local files are pinned to digests. */
+type ObjectsById = ReadonlyMap<string, Files["objects"][number]>;
+
 const timeoutMs = 60_000;
 const foreignHint = "correct its keys; if it is another tool's, name Aether's files instead of their folder";
 
@@ -86,53 +89,70 @@ export function parsePlanFlags(
   };
 }
 
-/** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. `review`: it is only shown. */
+/**
+ * Changes nothing: the cluster plans as if the local files were uploaded and the Compose projects' secrets were set.
+ * Throws a Failure with all faults that the cluster finds, each at its file and line. With `review`, the plan will only be shown.
+ */
 export async function makePlan(named: Files, session: Following, review?: Review): Promise<MadePlan> {
   const { connection, call, shell } = session;
   const files = await withProjects(named, session, secretsOf(review));
+  const objectsById: ObjectsById = new Map(files.objects.map((object) => [idOf(object), object]));
   const pinner = new Pinner(connection, shell, files.isCommit);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
-  const byId = new Map(files.objects.map((object) => [idOf(object), object]));
-  const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
-  const uploads = [
-    ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
-  ];
+  const uploads = listUploads(request.objects, objectsById);
+
   const compared = await compareProjectSecrets(files, session);
   if (review === undefined) await refuseNewPasswords(connection.api, compared);
   const values = toProjectValues(compared);
-  const offers = compared.filter(
-    ({ name, outcome }) => (outcome === "created" || outcome === "changed") && !holdsOtherVariables(name),
-  );
-  const changedSecrets = offers.map(({ name }) => name);
-  const newSecrets = compared.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
+  const changedSecrets = compared.filter(isChangedSecret).map(({ name }) => name);
+  const newSecrets = compared.filter(({ outcome }) => outcome === "created").map(({ name }) => name);
   const secrets = [...secretsOf(review), ...changedSecrets];
-  const body = { ...request, ...values, uploads, ...(secrets.length > 0 && { secrets }) };
-  if (request.objects.length > objectsMax || Buffer.byteLength(JSON.stringify(body)) > planBytesMax)
-    throw usage(
-      `one plan has at most ${objectsMax} objects, of ${planBytesMax / 2 ** 20} MiB in all`,
-      "split the files among several owners",
-    );
-  const plan = await clientOf(connection.api).plans.make({ body, timeoutMs });
-  const faults = (review === undefined ? plan.faults : plan.faults.map(withReviewHint)).map((fault) => {
-    const object = byId.get(fault.object ?? "");
-    return object === undefined ? fault : placeAt(object, fault);
-  });
-  if (faults[0] !== undefined) throw faultsFailure(faults, exit.rejected, pageOf(files.others, faults[0]));
+
+  const asked = { ...request, ...values, uploads, ...(secrets.length > 0 && { secrets }) };
+  refuseOversizedPlan(asked);
+  const plan = await clientOf(connection.api).plans.make({ body: asked, timeoutMs });
+  refuseFaults(review === undefined ? plan.faults : plan.faults.map(withReviewHint), files, objectsById);
+
   const doubts = listDoubtfulRemovals(files, plan.changes);
   if (doubts[0] !== undefined && review === undefined) throw new Failure(exit.rejected, printable(doubts[0]), foreignHint);
   warn(shell, doubts);
   await warnOfChanges(request, plan.changes, connection, shell, secrets);
-  const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
-  return {
-    request,
-    asked: body,
-    plan,
-    projects: files.projects,
-    changedSecrets,
-    newSecrets,
-    values,
-    upload: () => pinner.upload(changed),
-  };
+
+  const changedObjects = plan.changes
+    .filter(({ after }) => after !== null)
+    .flatMap((change) => objectsById.get(idOf(change)) ?? []);
+  const upload = () => pinner.upload(changedObjects);
+  return { request, asked, plan, projects: files.projects, changedSecrets, newSecrets, values, upload };
+}
+
+/** The digests of the artifacts of those objects that name files on this computer. */
+function listUploads(pinned: readonly DeclaredObject[], objectsById: ObjectsById): readonly string[] {
+  const withLocalFiles = pinned.filter((object) => {
+    const inFile = objectsById.get(idOf(object));
+    return inFile !== undefined && hasUploads(inFile);
+  });
+  const digests = withLocalFiles.flatMap((object) => artifactsIn(object)).map(({ digest }) => digest);
+  return [...new Set(digests)];
+}
+
+const isChangedSecret = ({ name, outcome }: StoredSecret): boolean =>
+  (outcome === "created" || outcome === "changed") && !holdsOtherVariables(name);
+
+function refuseOversizedPlan(asked: PlanRequest): void {
+  if (asked.objects.length <= objectsMax && Buffer.byteLength(JSON.stringify(asked)) <= planBytesMax) return;
+  throw usage(
+    `one plan has at most ${objectsMax} objects, of ${planBytesMax / 2 ** 20} MiB in all`,
+    "split the files among several owners",
+  );
+}
+
+/** The cluster names the object of each fault. Only this computer knows its file and line. */
+function refuseFaults(faults: PlanAnswer["faults"], files: Files, objectsById: ObjectsById): void {
+  const placed = faults.map((fault) => {
+    const object = objectsById.get(fault.object ?? "");
+    return object === undefined ? fault : placeAt(object, fault);
+  });
+  if (placed[0] !== undefined) throw faultsFailure(placed, exit.rejected, pageOf(files.others, placed[0]));
 }
 
 async function compareProjectSecrets({ projects }: Files, { connection, shell }: Following): Promise<readonly StoredSecret[]> {

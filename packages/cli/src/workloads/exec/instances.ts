@@ -1,4 +1,7 @@
-/** Which placements of a workload a command means. */
+/**
+ * Which instance of a workload a command means. `given` is the user's word for it, if there is one: a slot ("1"), an instance ("web.1"),
+ * or the id of a placement, which is one run of an instance on a node.
+ */
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { applicationSlot, slotOf } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -32,14 +35,16 @@ export async function readTarget(api: Api, name: string, shell: Pick<Shell, "err
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
     const service = await orNull(clientOf(api).applications.get(name));
-    const [side, other] = service?.sides ?? [];
-    const last = service?.deployment;
-    const meant = (side ?? last)?.workload;
+    const [stable, candidate] = service?.sides ?? [];
+    const lastDeployment = service?.deployment;
+    const meant = (stable ?? lastDeployment)?.workload;
     const workload = meant === undefined ? null : await orNull(readWorkload(api, meant));
     if (workload === null) throw error;
-    if (other !== undefined) shell.err(`this is ${meant}; the candidate is ${other.workload}\n`);
-    else if (last?.state === "rolled-back")
-      shell.err(`this is ${meant}${last.workload === meant ? ", which" : `; ${last.workload}`} was rolled back\n`);
+    if (candidate !== undefined) shell.err(`this is ${meant}; the candidate is ${candidate.workload}\n`);
+    else if (lastDeployment?.state === "rolled-back")
+      shell.err(
+        `this is ${meant}${lastDeployment.workload === meant ? ", which" : `; ${lastDeployment.workload}`} was rolled back\n`,
+      );
     return workload;
   }
 }
@@ -94,28 +99,27 @@ export async function findCopied(
   const api = withStaleReads(connection.api, shell);
   try {
     const workload = await readTarget(api, name, shell);
-    const asked = workload.instances.some(({ placement }) => placement === given)
-      ? given?.split(".")[1]
-      : given?.replace(/^[^.]*\./, "");
-    const runs = workload.instances.some(
-      (each) => each.state === "running" && (asked === undefined || each.name === `${workload.name}.${asked}`),
-    );
-    // Every instance has the application's volumes.
-    const slotFor = (id: string): string => (slotOf(id) === applicationSlot ? (asked ?? "0") : slotOf(id));
-    const volume = runs
-      ? undefined
-      : workload.volumes.find(({ id, deleting }) => !deleting && slotFor(id) === (asked ?? slotFor(id)));
-    if (volume === undefined)
-      return { context: connection.context, instance: findRunningInstance(workload, given, shell), stale: api.isStale() };
-    const instance = `${workload.name}.${slotFor(volume.id)}`;
-    return {
-      context: connection.context,
-      instance: { workload: workload.name, name: instance, node: volume.node, placement: instance, atRest: true },
-      stale: api.isStale(),
-    };
+    const instance = findAtRest(workload, given) ?? findRunningInstance(workload, given, shell);
+    return { context: connection.context, instance, stale: api.isStale() };
   } finally {
     connection.close();
   }
+}
+
+/** A stopped instance that has a volume. Undefined if an instance that `given` means is running, or if none has a volume. */
+function findAtRest(workload: WorkloadShown, given: string | undefined): Copied | undefined {
+  const isPlacementId = workload.instances.some(({ placement }) => placement === given);
+  const askedSlot = isPlacementId ? given?.split(".")[1] : given?.replace(/^[^.]*\./, "");
+  const isAsked = (instance: string): boolean => askedSlot === undefined || instance === `${workload.name}.${askedSlot}`;
+  if (workload.instances.some(({ name, state }) => state === "running" && isAsked(name))) return undefined;
+
+  for (const { id, node, deleting } of workload.volumes) {
+    // Every instance has the application's volumes.
+    const slot = slotOf(id) === applicationSlot ? (askedSlot ?? "0") : slotOf(id);
+    const name = `${workload.name}.${slot}`;
+    if (!deleting && isAsked(name)) return { workload: workload.name, name, node, placement: name, atRest: true };
+  }
+  return undefined;
 }
 
 function findRunningInstance(workload: WorkloadShown, given: string | undefined, shell: Shell): InstanceShown {
