@@ -5,8 +5,12 @@ import { chooseEngine } from "./engine-choice.ts";
 import { PodmanRules } from "./podman-rules.ts";
 
 /** Call `check` every few seconds. */
-export function engineRules(dataDir: string, tasks: () => readonly Task[]): { check(): Promise<void> } {
-  const ofPodman = new PodmanRules(dataDir, tasks);
+export function engineRules(
+  dataDir: string,
+  tasks: () => readonly Task[],
+  warn: (why: string) => void,
+): { check(): Promise<void> } {
+  const ofPodman = new PodmanRules(dataDir, tasks, warn);
   let ofDocker: DockerRules | undefined;
   return {
     async check() {

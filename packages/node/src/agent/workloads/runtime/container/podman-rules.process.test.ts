@@ -44,8 +44,10 @@ function flushedNode(restored: string, pids: readonly number[] = [process.pid]) 
     vi.unstubAllEnvs();
     for (const path of [folder, ...runFolders]) rmSync(path, { recursive: true });
   });
+  const warn = vi.fn<(why: string) => void>();
   return {
-    rules: new PodmanRules(folder, () => tasks),
+    rules: new PodmanRules(folder, () => tasks, warn),
+    warn,
     load: (rules: string) => writeFileSync(join(folder, "rules"), rules),
     loadNftables: (table: string) => writeFileSync(join(folder, "table"), table),
     readReloads: () => textIn(join(folder, "reloads")),
@@ -115,14 +117,15 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
   });
 
   it("is reloaded on a node that lacks a program, and the lack is reported once", async () => {
-    const { rules, countReloads } = flushedNode(wholeRules);
+    const { rules, warn, countReloads } = flushedNode(wholeRules);
     await vi.mocked(amendNetavark).withImplementation(
       async () => "ip is not installed",
       async () => {
-        await expect(rules.check()).rejects.toThrow("ip is not installed");
+        await rules.check();
         await rules.check();
       },
     );
+    expect(warn).toHaveBeenCalledExactlyOnceWith("ip is not installed");
     expect(countReloads()).toBe(1);
   });
 

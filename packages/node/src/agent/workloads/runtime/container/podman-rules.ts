@@ -60,16 +60,18 @@ class Repair {
 export class PodmanRules {
   readonly #dataDir: string;
   readonly #tasks: () => readonly Task[];
+  readonly #warn: (why: string) => void;
   /** Of the containers that lacked their rules at the last check, by their first processes. */
   #repairs = new Map<number, Repair>();
   #hasReportedLack = false;
 
-  constructor(dataDir: string, tasks: () => readonly Task[]) {
+  constructor(dataDir: string, tasks: () => readonly Task[], warn: (why: string) => void) {
     this.#dataDir = dataDir;
     this.#tasks = tasks;
+    this.#warn = warn;
   }
 
-  /** Call it every few seconds. It rejects with what the agent is to log. */
+  /** Call it every few seconds. It rejects if a repair fails, and warns once of a program that the node lacks. */
   async check(): Promise<void> {
     const containers = this.#tasks().filter(isInEngineNetwork);
     // Without root each container has a network stack of its own in user space.
@@ -86,7 +88,7 @@ export class PodmanRules {
     if (due.length > 0) await this.#runRepairs(due);
     if (lack === null || this.#hasReportedLack) return;
     this.#hasReportedLack = true;
-    throw new Error(lack);
+    this.#warn(lack);
   }
 
   /** One container's failure must not keep the others from their rules. */
