@@ -5,7 +5,7 @@ import type { NetworkNodeView } from "@aether/core/internal/network/protocol/vie
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { bootClock } from "@aether/node/internal/agent/boot-clock";
-import { waitUntil } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { waitUntil } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { emptyView } from "@aether/node/internal/agent/link/view";
 import type { AgentServices } from "@aether/node/internal/agent/module-contract";
 import { networkModule } from "@aether/node/internal/agent/network/module";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { httpRelayFolder } from "@aether/node/internal/agent/delivery/addresses/kernel";
 import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
-import { waitUntil } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { waitUntil } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/testing/task";
 import { BenchNode } from "./bench-node.ts";
 import { handNamespace, handTargets, setUpByHand, sh } from "./by-hand.ts";

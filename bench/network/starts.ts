@@ -7,7 +7,7 @@ import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { waitUntil } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { waitUntil } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/testing/task";
 import { buildExampleImage } from "@aether/node/internal/testing/image-registry";
 import { BenchNode, imageFile } from "./bench-node.ts";

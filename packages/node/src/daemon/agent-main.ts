@@ -11,7 +11,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { relayFlag } from "../agent/delivery/addresses/table.ts";
-import { hashesFlag } from "../agent/delivery/ingress/guard.ts";
+import { hashesFlag } from "../agent/helper-process/guard.ts";
 import { proxyFlag } from "../agent/delivery/ingress/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault, type AgentHost } from "../agent/host.ts";

@@ -7,7 +7,7 @@ import type { PlacementReport } from "@aether/core/internal/workloads/placement/
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { GuardedProxy } from "../agent/delivery/ingress/guarded-proxy.ts";
 import { forever } from "../agent/delivery/ingress/ports.ts";
-import { ProxyFolder } from "../agent/delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../agent/helper-process/proxy-folder.ts";
 import { freePort } from "../agent/delivery/ingress/testing/instance.ts";
 import { DeadmanProcess } from "../agent/fencing/deadman/deadman-process.ts";
 import { isAlive, parseProcess } from "../agent/workloads/runtime/processes.ts";
@@ -49,7 +49,7 @@ vi.mock(import("../agent/fencing/deadman/script.ts"), async (original) => {
     },
   };
 });
-vi.mock(import("../agent/delivery/ingress/guard.ts"), async (original) => ({
+vi.mock(import("../agent/helper-process/guard.ts"), async (original) => ({
   ...(await original()),
   spawnGuarded: (folder: ProxyFolder, _guard: unknown, command: readonly string[]) =>
     folder.spawn("proxy", readOlder("proxy-guard.sh"), [folder.dataDir, ...command]),

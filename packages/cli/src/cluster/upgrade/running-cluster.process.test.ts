@@ -13,7 +13,7 @@ import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-leve
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { RuntimeApi } from "@aether/node/internal/agent/delivery/ingress/haproxy/runtime-api";
-import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { ProxyFolder } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";

@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
-import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { ProxyFolder } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { runPath } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";

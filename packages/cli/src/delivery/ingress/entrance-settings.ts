@@ -4,7 +4,7 @@ import { defaultLimits } from "@aether/core/internal/delivery/ingress/limits";
 import { headerBytesRange, limitMsRange, trustedProxiesMax } from "@aether/core/internal/delivery/ingress/bounds";
 import { isNetwork, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
-import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";
+import { obstacleAt } from "@aether/node/internal/agent/helper-process/free-port";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";

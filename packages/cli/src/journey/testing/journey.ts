@@ -5,7 +5,7 @@ import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
-import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { ProxyFolder } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { DebianRoot } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
 import { isAlive, parseProcess, signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";

@@ -5,7 +5,6 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readAllFiles } from "../files.ts";
-import { hasUploads } from "../pin.ts";
 import { makePlan, type MadePlan } from "../plan.ts";
 import { requireFreePorts } from "../plan-checks.ts";
 import { submitProposal } from "./requests.ts";
@@ -18,12 +17,13 @@ export const run: Run = async (call, shell) => {
   if (files.clusters.length > 0) throw usage("a cluster's own file cannot be proposed", "name the other files");
   return withConnection(call, shell, async (connection) => {
     const made = await makePlan(files, { connection, call, shell });
-    const { request, plan, projects } = made;
+    const { request, asked, plan, projects } = made;
     await requireProposable(made);
     if (projects.length > 0) shell.err("note: a proposal carries no password; those that the cluster has stay as they are\n");
     const explainUpload = (error: unknown): never => {
-      const isUpload = error instanceof Failure && error.message.includes("artifact") && files.objects.some(hasUploads);
-      throw isUpload ? new Failure(error.code, error.message, uploadHint, error.reason) : error;
+      // The plan has found all that the files name, but it took the uploads as done. So what the submission lacks is one of them.
+      const lacksUpload = error instanceof Failure && error.reason === "not_found" && (asked.uploads ?? []).length > 0;
+      throw lacksUpload ? new Failure(error.code, error.message, uploadHint, error.reason) : error;
     };
     const changed = withChangedSpecs(request, plan.changes);
     const proposal = await submitProposal(connection.api, changed, call.text("reason") ?? "").catch(explainUpload);

@@ -7,7 +7,7 @@ import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ConnectAnswer, ConnectRequest, NetworkReport, RouterReport } from "@aether/core/internal/network/protocol/report";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
-import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../helper-process/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
 import { StartBurst } from "./burst.ts";

@@ -1,9 +1,9 @@
 /** Helpers outlive the agent that started them. Those of old releases are replaced, because they would ignore parts of their tables. */
 import { isHttp, isWildcard } from "@aether/core/internal/delivery/routing/plan";
-import { exchange } from "../delivery/ingress/control-socket.ts";
+import { exchange } from "../helper-process/control-socket.ts";
 import { hasHashes } from "../delivery/ingress/gates.ts";
 import type { ProxyTable } from "../delivery/ingress/ports.ts";
-import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../helper-process/proxy-folder.ts";
 import type { AgentFolder } from "../folder.ts";
 import { proxyLevel, relayMarks } from "./helper-marks.ts";
 

@@ -10,7 +10,7 @@ import { isFinal, type State } from "@aether/core/internal/delivery/deployment/t
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
-import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { ProxyFolder } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { parseProcess, type ProcessId } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { openHttpClient, type HttpClient } from "@aether/node/internal/cluster/client/http-client";

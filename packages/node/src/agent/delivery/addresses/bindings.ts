@@ -9,7 +9,7 @@ import type { AddressRow } from "@aether/core/internal/delivery/discovery/addres
 import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";
 import { primaryRole, roleOfUsed } from "@aether/core/internal/workloads/spec/roles";
-import { obstacleAt } from "../ingress/free-port.ts";
+import { obstacleAt } from "../../helper-process/free-port.ts";
 import type { Checked } from "../ingress/instance-checks.ts";
 import type { Dialled } from "../ingress/network-ports.ts";
 import type { ServiceAddress, Task } from "../../workloads/runtime/runtime.ts";

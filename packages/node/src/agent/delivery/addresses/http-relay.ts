@@ -8,13 +8,13 @@ import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { obstacleAt } from "../ingress/free-port.ts";
+import { obstacleAt } from "../../helper-process/free-port.ts";
 import { renderRelayConfiguration } from "../ingress/haproxy/configuration.ts";
 import { Haproxy, haproxyObstacle } from "../ingress/haproxy/haproxy.ts";
 import { proxyUids } from "../ingress/network-ports.ts";
 import type { ProxyRouting, ProxyTable } from "../ingress/ports.ts";
-import { spawnGuarded } from "../ingress/guard.ts";
-import { waitUntil, type ProxyFolder } from "../ingress/proxy-folder.ts";
+import { spawnGuarded } from "../../helper-process/guard.ts";
+import { waitUntil, type ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { httpRelayFolder } from "./kernel.ts";
 import type { Forward } from "./table.ts";
 

@@ -5,7 +5,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { ProxyFolder } from "../ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { failureMessage, ifNotInstalled, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
 import type { Forward } from "./table.ts";
 

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { addressFolder } from "./kernel.ts";
-import { applyToRelay } from "./relay-process.ts";
-import { tableFile } from "./table.ts";
+import { applyTable } from "../../helper-process/apply-table.ts";
+import { tableFile } from "../../helper-process/control-socket.ts";
 
 const relay = [process.execPath, join(import.meta.dirname, "testing/relay-main.ts")];
 
@@ -21,7 +21,7 @@ function makeFolder() {
 it("a relay that starts slowly is not ended, and takes the next table", { timeout: 120_000 }, async () => {
   const { dataDir, folder } = makeFolder();
   const command = ["sh", "-c", 'sleep 21; exec "$@"', "sh", ...relay];
-  const apply = () => applyToRelay(folder, command, { dataDir, forwards: [] });
+  const apply = () => applyTable(folder, command, { dataDir, forwards: [] }, "the relay");
 
   await expect(apply()).rejects.toThrow("the relay is still starting");
   await expect.poll(apply, { timeout: 90_000 }).toEqual([]);
@@ -32,17 +32,17 @@ it("a table is written only when it has changed or was lost", { timeout: 60_000 
   const table = { dataDir, forwards: [] };
   // Each write replaces the file by another.
   const readInode = () => statSync(folder.pathOf(tableFile)).ino;
-  await applyToRelay(folder, relay, table);
+  await applyTable(folder, relay, table, "the relay");
   const inode = readInode();
 
-  await applyToRelay(folder, relay, table);
+  await applyTable(folder, relay, table, "the relay");
   expect(readInode()).toBe(inode);
 
   folder.remove(tableFile);
-  await applyToRelay(folder, relay, table);
+  await applyTable(folder, relay, table, "the relay");
   expect(JSON.parse(folder.read(tableFile))).toEqual(table);
 
   const changed = { ...table, dataDir: `${dataDir}/` };
-  await applyToRelay(folder, relay, changed);
+  await applyTable(folder, relay, changed, "the relay");
   expect(JSON.parse(folder.read(tableFile))).toEqual(changed);
 });

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
 import { InstanceChecks, type CheckPorts } from "../ingress/instance-checks.ts";
-import type { ProxyFolder } from "../ingress/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { addressesFile, type AgentFolder } from "../../folder.ts";
 import type { Directory } from "../dns/directory.ts";
 import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
@@ -24,8 +24,9 @@ import {
 } from "./bindings.ts";
 import { addressFolder, clearAddresses, clearStaleTables, httpRelayFolder, Kernel, translationsOf } from "./kernel.ts";
 import type { PrivateAddresses } from "./private-addresses.ts";
-import { applyToRelay, readRelay } from "./relay-process.ts";
-import { relayFlag, type Forward } from "./table.ts";
+import { applyTable } from "../../helper-process/apply-table.ts";
+import { exchange } from "../../helper-process/control-socket.ts";
+import { relayFlag, trafficSocket, type Forward, type RelayTable } from "./table.ts";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 import { roleOfUsed } from "@aether/core/internal/workloads/spec/roles";
 
@@ -219,8 +220,8 @@ export class ServiceAddresses {
   async #updateRelay(forwards: readonly Forward[]): Promise<readonly string[]> {
     if (JSON.stringify(forwards) === this.#relayed) return [];
     const command = this.#options.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
-    const table = { dataDir: this.#options.folder.path, forwards };
-    const faults = await applyToRelay(this.#folder, command, table).catch((error: unknown) => [reasonOf(error)]);
+    const table: RelayTable = { dataDir: this.#options.folder.path, forwards };
+    const faults = await applyTable(this.#folder, command, table, "the relay").catch((error: unknown) => [reasonOf(error)]);
     this.#relayed = faults.length === 0 ? JSON.stringify(forwards) : "";
     return faults;
   }
@@ -272,4 +273,9 @@ export class ServiceAddresses {
     if (!isDeepStrictEqual(before, this.#failing)) this.changed();
     if (!this.#isClosed) this.#timer = setTimeout(() => this.#watch(), pollMs).unref();
   }
+}
+
+/** Rejects if the relay does not answer: an empty list would be read as a restart of its counters. */
+async function readRelay(folder: ProxyFolder): Promise<readonly SideReading[]> {
+  return folder.runs("proxy") ? (JSON.parse(await exchange(folder.pathOf(trafficSocket), "")) as SideReading[]) : [];
 }

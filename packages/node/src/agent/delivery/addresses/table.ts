@@ -40,8 +40,6 @@ export interface RelayTable {
   readonly forwards: readonly Forward[];
 }
 
-export const tableFile = "table.json";
-export const controlSocket = "control.sock";
 export const trafficSocket = "traffic.sock";
 
 /** As `aetherd agent --relay`, it runs the relay. */

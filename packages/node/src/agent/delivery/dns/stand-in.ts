@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { endpointsFile, type AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { ProxyFolder, waitUntil } from "../ingress/proxy-folder.ts";
+import { ProxyFolder, waitUntil } from "../../helper-process/proxy-folder.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
 

@@ -10,7 +10,7 @@ import { WebSocketServer } from "ws";
 import { proxyKinds, type EntranceView } from "@aether/core/internal/delivery/ingress/settings";
 import { pageBytesMax, type Route, type RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { deriveCa } from "../../../base/pki/cluster-ca.ts";
-import { ipv6Socket, tryListening } from "./free-port.ts";
+import { ipv6Socket, tryListening } from "../../helper-process/free-port.ts";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
 import { hashed } from "./testing/hashes.ts";
 import { freePort, routingOf, sideOf, type TestInstance } from "./testing/instance.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { GuardedProxy } from "./guarded-proxy.ts";
 import { forever } from "./ports.ts";
-import { ProxyFolder } from "./proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { freePort } from "./testing/instance.ts";
 
 it("waits for a proxy that needs a minute to start, as on a slow host", async () => {

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { Entrance } from "./entrance.ts";
 import { GuardedProxy } from "./guarded-proxy.ts";
 import { forever } from "./ports.ts";
-import { ProxyFolder } from "./proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { freePort } from "./testing/instance.ts";
 
 const soon = { timeout: 8_000 };

@@ -5,13 +5,13 @@ import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { findUndecidedProxy } from "../../old-data/undecided-proxy.ts";
 import { signalGroup } from "../../workloads/runtime/processes.ts";
 import { BuiltinProxy } from "./builtin/client.ts";
-import { answerMs } from "./control-socket.ts";
-import { obstacleAt } from "./free-port.ts";
+import { answerMs } from "../../helper-process/control-socket.ts";
+import { obstacleAt } from "../../helper-process/free-port.ts";
 import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
 import { HashHelper } from "./haproxy/hash-helper.ts";
 import { forever, type Cut, type Proxy, type ProxyProcess, type ProxyTable } from "./ports.ts";
-import { spawnGuarded } from "./guard.ts";
-import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
+import { spawnGuarded } from "../../helper-process/guard.ts";
+import { waitUntil, type ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { VirtualAddressController } from "./virtual-address.ts";
 
 /** What differs between HAProxy and the built-in proxy. */

@@ -15,7 +15,7 @@ import { proxyKinds } from "@aether/core/internal/delivery/ingress/settings";
 import { latencyQuantileMs, noTraffic, TrafficMeter } from "@aether/core/internal/delivery/routing/traffic";
 import { deriveCa } from "../../../base/pki/cluster-ca.ts";
 import { processOf } from "../../workloads/runtime/processes.ts";
-import { obstacleAt } from "./free-port.ts";
+import { obstacleAt } from "../../helper-process/free-port.ts";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
 import { freePort, get, routingOf, sideOf } from "./testing/instance.ts";
 import { Rig } from "./testing/rig.ts";

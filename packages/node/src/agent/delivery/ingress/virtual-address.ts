@@ -3,8 +3,8 @@ import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/settings";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import { spawnGuarded } from "./guard.ts";
-import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
+import { spawnGuarded } from "../../helper-process/guard.ts";
+import { waitUntil, type ProxyFolder } from "../../helper-process/proxy-folder.ts";
 
 const startMs = 1_000;
 const restartMs = 4_000;

@@ -10,7 +10,7 @@ import { checkInstance } from "../../workloads/resources/health-check.ts";
 import { copyOnDisk } from "../../workloads/resources/secret-copies.ts";
 import type { Entrance } from "./entrance.ts";
 import type { NetworkPorts } from "./network-ports.ts";
-import { ProxyFolder } from "./proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 
 type EntranceOptions = Pick<NodeWorkOptions, "node" | "folder" | "clock" | "log" | "address" | "fetchSecrets" | "onChange"> &
   Partial<Pick<NodeWorkOptions, "key">> & { readonly network?: NetworkPorts };

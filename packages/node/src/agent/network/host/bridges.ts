@@ -5,7 +5,7 @@
 import { basename } from "node:path";
 import { admissionsOf } from "@aether/core/internal/network/policy/groups";
 import { isInSubnet, parseIp, parseSubnet } from "@aether/core/internal/kernel/ip";
-import type { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { failureMessage } from "../../workloads/runtime/tool.ts";
 import type { NetworkPlan, PlannedInstance } from "../ports.ts";
 import type { Programs } from "../programs.ts";

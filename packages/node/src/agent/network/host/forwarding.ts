@@ -5,7 +5,7 @@
  * drops what that would newly let pass. So the agent notices an engine or an operator that turns the switch on later, and then steps back.
  * IPv6 is not touched, since a host that forwards it ignores router advertisements.
  */
-import type { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { hostInterface } from "../../host-interface.ts";
 import type { Programs } from "../programs.ts";
 

@@ -1,6 +1,6 @@
 /** The names of the namespaces and interfaces that an agent makes. A later agent finds them again by these. */
 import { basename } from "node:path";
-import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { digestOf } from "../rule-text.ts";
 
 /** The router's end of the link to its host. */

@@ -12,7 +12,7 @@ import { httpRelayFolder } from "../../delivery/addresses/kernel.ts";
 import { NodeNames } from "../../delivery/dns/node-names.ts";
 import { haproxyObstacle } from "../../delivery/ingress/haproxy/haproxy.ts";
 import { get, routingOf } from "../../delivery/ingress/testing/instance.ts";
-import { waitUntil } from "../../delivery/ingress/proxy-folder.ts";
+import { waitUntil } from "../../helper-process/proxy-folder.ts";
 import { Rig } from "../../delivery/ingress/testing/rig.ts";
 import { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";

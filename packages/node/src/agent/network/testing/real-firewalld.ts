@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { waitUntil } from "../../delivery/ingress/proxy-folder.ts";
+import { waitUntil } from "../../helper-process/proxy-folder.ts";
 import { failureMessage, toolEnvironment } from "../../workloads/runtime/tool.ts";
 import type { Programs } from "../programs.ts";
 

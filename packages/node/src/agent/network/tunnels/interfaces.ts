@@ -4,7 +4,7 @@
  */
 import { hash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
-import { ProxyFolder, waitUntil } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder, waitUntil } from "../../helper-process/proxy-folder.ts";
 import { exitsWithZero, failureMessage, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
 import { Programs } from "../programs.ts";
 import type { Device, KernelState } from "./ports.ts";

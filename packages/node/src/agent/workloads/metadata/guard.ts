@@ -9,7 +9,7 @@ import { isLoopback } from "@aether/core/internal/kernel/address";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { openMetadataLabel } from "@aether/core/internal/workloads/spec/cloud-metadata";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { SerialUpdates } from "../../serial-updates.ts";
 import { KeptTable } from "../private-ports/kept-table.ts";

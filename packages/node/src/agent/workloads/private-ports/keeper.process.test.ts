@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { isAlive, processOf, sendSignal, signalGroup } from "../runtime/processes.ts";
 import { startKeeper, stopKeeper } from "./keeper.ts";
 

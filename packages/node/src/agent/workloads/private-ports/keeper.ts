@@ -1,6 +1,6 @@
 /** A helper that outlives the agent, as the workloads do, and loads the table again when a firewall has flushed it. */
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import type { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { signalGroup } from "../runtime/processes.ts";
 
 const script = embed(import.meta.url, "./keeper.sh");

@@ -1,7 +1,7 @@
 /** A table of nftables that outlives the agent, as the workloads do, and that comes back when a firewall has flushed it. */
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import type { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { failureMessage, nft } from "../runtime/tool.ts";
 import { startKeeper, stopKeeper } from "./keeper.ts";
 import { TableMonitor } from "./monitor.ts";

@@ -6,7 +6,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { parseIpOrSubnet } from "@aether/core/internal/kernel/ip";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { readFurtherAdminSources } from "@aether/system/internal/admin-from-file";
-import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { ownView } from "../../link/view.ts";
 import type { AgentModule } from "../../module-contract.ts";
 import type { NodeWorkOptions } from "../../node-work-options.ts";

@@ -1,5 +1,5 @@
 /** An agent's table of private ports in the kernel. */
-import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { nft } from "../runtime/tool.ts";
 import { KeptTable } from "./kept-table.ts";
 import { renderRules, type PortFilter } from "./rules.ts";

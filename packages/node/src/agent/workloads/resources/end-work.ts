@@ -7,7 +7,7 @@ import { dnsProxyFolder } from "../../delivery/dns/proxy/table.ts";
 import { clearResolverHosts } from "../../delivery/dns/resolver-hosts.ts";
 import { clearTenantFilter, isFiltered } from "../../delivery/dns/tenant-filter.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
-import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { certificatesFile, firewalldFile, passwordsFile, type AgentFolder } from "../../folder.ts";
 import { networkFolder } from "../../network/router/names.ts";
 import { metadataTable } from "../metadata/guard.ts";

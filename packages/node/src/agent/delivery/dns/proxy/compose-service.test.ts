@@ -1,7 +1,7 @@
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Task } from "../../../workloads/runtime/runtime.ts";
-import { ProxyFolder } from "../../ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { Directory } from "../directory.ts";
 import { PrivateNames } from "../private-names.ts";
 

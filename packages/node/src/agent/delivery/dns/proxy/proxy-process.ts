@@ -1,8 +1,8 @@
 /** The DNS proxy as the agent sees it. It runs while the node has a Compose service with an interface. */
 import type { AgentPorts } from "../../../ports.ts";
 import { failureMessage } from "../../../workloads/runtime/tool.ts";
-import { applyToRelay } from "../../addresses/relay-process.ts";
-import type { ProxyFolder } from "../../ingress/proxy-folder.ts";
+import { applyTable } from "../../../helper-process/apply-table.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { dnsProxyFlag, dnsProxyFolder, type DnsProxyTable } from "./table.ts";
 
 interface DnsProxyPorts {
@@ -66,7 +66,7 @@ export class DnsProxyProcess {
       return this.#folder.clear();
     }
     const command = [process.execPath, ...process.execArgv, process.argv[1] ?? "", "agent", dnsProxyFlag];
-    const faults = await applyToRelay(this.#folder, command, table, "the DNS proxy");
+    const faults = await applyTable(this.#folder, command, table, "the DNS proxy");
     if (faults.length > 0) throw new Error(faults.join("; "));
     await route(Object.keys(table.clients));
   }

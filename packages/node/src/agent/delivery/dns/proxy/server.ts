@@ -7,9 +7,8 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { controlSocket, tableFile } from "../../addresses/table.ts";
-import { serveControlSocket } from "../../ingress/control-socket.ts";
-import { listenFault } from "../../ingress/free-port.ts";
+import { controlSocket, serveControlSocket, tableFile } from "../../../helper-process/control-socket.ts";
+import { listenFault } from "../../../helper-process/free-port.ts";
 import { Forwarder } from "../forwarder.ts";
 import { listen, type Answer, type Listener } from "../listener.ts";
 import { addressAnswer, emptyAnswer, rcodeOf, readQuery, type Query } from "../respond.ts";

@@ -1,6 +1,6 @@
 /** What the agent tells the DNS proxy. A proxy outlives upgrades, so later releases must keep to this shape. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { ProxyFolder } from "../../ingress/proxy-folder.ts";
+import { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 
 /** An instance whose queries pass the proxy. */
 export interface DnsClient {

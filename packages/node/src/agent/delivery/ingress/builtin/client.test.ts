@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { ProxyTable } from "../ports.ts";
-import type { ProxyFolder } from "../proxy-folder.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { routingOf } from "../testing/instance.ts";
 import { BuiltinProxy } from "./client.ts";
 

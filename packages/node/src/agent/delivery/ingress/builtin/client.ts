@@ -1,9 +1,9 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
 import { isProxyTooOldFor } from "../../../old-data/old-relays-and-proxies.ts";
-import { exchange } from "../control-socket.ts";
+import { exchange } from "../../../helper-process/control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
-import type { ProxyFolder } from "../proxy-folder.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 
 export const controlSocket = "control.sock";
 

@@ -15,7 +15,7 @@ import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
 import { proxyLevel } from "../../../old-data/helper-marks.ts";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
-import { ipv6Faults, ipv6Socket, listenFault } from "../free-port.ts";
+import { ipv6Faults, ipv6Socket, listenFault } from "../../../helper-process/free-port.ts";
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
 import { controlSocket, type Order } from "./client.ts";

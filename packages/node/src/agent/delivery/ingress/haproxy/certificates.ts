@@ -1,7 +1,7 @@
 /** Changes HAProxy's certificates without a reload. It also writes them to files, which the next reload reads. */
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
-import type { ProxyFolder } from "../proxy-folder.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { digestOf } from "../sticky-sessions.ts";
 import type { RuntimeApi } from "./runtime-api.ts";
 

@@ -1,7 +1,7 @@
 /** Which side has which pool, and which instance a server stands for. HAProxy cannot say it, so it is kept in pools.json. */
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { ProxyTable } from "../ports.ts";
-import type { ProxyFolder } from "../proxy-folder.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import type { Frame } from "./configuration.ts";
 import { sideKey, type Server } from "./layout.ts";
 

@@ -1,7 +1,7 @@
 /** HAProxy's Runtime API and master CLI, after the management guide of 2.6, section 9. */
-import { exchange } from "../control-socket.ts";
+import { exchange } from "../../../helper-process/control-socket.ts";
 import { requestCharsMax, type FailedRequest } from "../failed-requests.ts";
-import type { ProxyFolder } from "../proxy-folder.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import type { MapName } from "./layout.ts";
 
 /** A line of `show stat`. */

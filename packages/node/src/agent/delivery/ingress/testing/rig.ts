@@ -9,7 +9,7 @@ import { checkInstance } from "../../../workloads/resources/health-check.ts";
 import { Entrance } from "../entrance.ts";
 import { GuardedProxy } from "../guarded-proxy.ts";
 import type { NetworkPorts } from "../network-ports.ts";
-import { ProxyFolder, waitUntil } from "../proxy-folder.ts";
+import { ProxyFolder, waitUntil } from "../../../helper-process/proxy-folder.ts";
 import { repeatRequest } from "../repeat-request.ts";
 
 const builtin = [process.execPath, join(import.meta.dirname, "builtin-main.ts")];

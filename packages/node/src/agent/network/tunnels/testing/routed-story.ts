@@ -3,7 +3,7 @@
  * unless the tunnels are those of ENGINE.
  */
 import assert from "node:assert/strict";
-import { waitUntil } from "../../../delivery/ingress/proxy-folder.ts";
+import { waitUntil } from "../../../helper-process/proxy-folder.ts";
 import { routerNamespace } from "../../router/names.ts";
 import { NamespaceSite, type SiteNode } from "./namespace-site.ts";
 

@@ -1,6 +1,6 @@
 /** Starts a helper that outlives the agent under guard.sh, which describes the policies. */
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import type { ProcessId } from "../../workloads/runtime/processes.ts";
+import type { ProcessId } from "../workloads/runtime/processes.ts";
 import type { GroupName, ProxyFolder } from "./proxy-folder.ts";
 
 export type Guard =

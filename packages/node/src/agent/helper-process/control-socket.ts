@@ -1,6 +1,10 @@
 import { rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 
+/** In a helper's run folder. A helper outlives upgrades, so these names must not change. */
+export const tableFile = "table.json";
+export const controlSocket = "control.sock";
+
 /** A proxy that is silent for so long counts as hung. */
 export const answerMs = 10_000;
 const answerBytesMax = 64 * 1024 * 1024;

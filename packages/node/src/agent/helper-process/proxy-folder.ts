@@ -9,10 +9,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { writeAtomicallySync } from "@aether/system/internal/durable-file";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
-import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
-import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
-import { lastWords, toolEnvironment } from "../../workloads/runtime/tool.ts";
+import { confine, removeCgroup } from "../workloads/runtime/cgroups.ts";
+import { isOwnFolder, makeRunFolder, runPath } from "../workloads/runtime/launcher.ts";
+import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../workloads/runtime/processes.ts";
+import { lastWords, toolEnvironment } from "../workloads/runtime/tool.ts";
 
 export type GroupName = "proxy" | "keepalived" | "hashes";
 

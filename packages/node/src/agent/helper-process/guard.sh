@@ -5,7 +5,7 @@
 #   restart DATA_DIR COMMAND…                   starts it again whenever it exits, until that folder is gone
 #   address PID START ADDRESS DEVICE COMMAND…   ends keepalived when that process, the proxy's guard, has ended
 
-. ../../workloads/runtime/lives.sh
+. ../workloads/runtime/lives.sh
 
 # The file `lease` holds the end of the lease in hundredths of a second since the boot, like /proc/uptime without its point.
 has_lease() {
