@@ -115,7 +115,7 @@ export class NodeWork implements Work {
       work.#metadata,
       work.names,
       work.#bridged,
-      engineRules(o.folder.path, () => work.#supervisor.tasks, work.#warnOfCheck),
+      engineRules(o.folder.path, () => work.#supervisor.tasks, o.log),
       watchUserFiles(runtimes.launcher, () => work.#supervisor.tasks),
     ];
     for (const filter of filters) void work.#repeat(everyMs.use, 1, () => filter.check());
@@ -399,10 +399,8 @@ export class NodeWork implements Work {
     return openMigrations(ports, { ...ofDriver, linksOf: this.#findLinks }, (orders) => this.obey(orders));
   }
 
-  readonly #warnOfCheck = (why: string): void => this.#options.log.warn("not-measured", { why });
-
   #repeat(pauseMs: number, rest: number, measure: () => Promise<void>, nextPauseMs?: () => number): Promise<void> {
-    const task = () => measure().catch((error: unknown) => this.#warnOfCheck(reasonOf(error)));
+    const task = () => measure().catch((error: unknown) => this.#options.log.warn("not-measured", { why: reasonOf(error) }));
     return repeat(pauseMs, rest, task, () => this.#isClosed, nextPauseMs);
   }
 }
