@@ -49,9 +49,8 @@ export async function awaitJob(session: Session, id: string): Promise<JobShown> 
   throw new Failure(exit.failed, job.waiting ?? "", "");
 }
 
-/** The end of a result's line. */
-export const describeServing = ({ state }: Ending): string =>
-  state === "serves" || state === "paused" ? ", and all serves" : "";
+/** The end of a result's line. While a part is stopped or in maintenance, no request has shown that the rest serves. */
+export const describeServing = ({ state }: Pick<Ending, "state">): string => (state === "serves" ? ", and all serves" : "");
 
 /** Failing requests do not count: another attempt would restore the same data, and some programs always fail their front page. */
 export const isAllBack = (notBack: readonly LooseEnd[], down: readonly Outage[]): boolean =>
