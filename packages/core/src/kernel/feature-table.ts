@@ -55,4 +55,5 @@ export const featureTable = {
   nodeScaling: { level: 9, title: "pools whose nodes follow demand" },
   folderModes: { level: 9, agents: true, title: "volumes whose mode has setgid or sticky" },
   lostVolumes: { level: 9, title: "records of the volumes that a deleted machine has taken along" },
+  emptyVolumes: { level: 9, title: "empty volumes of images that tie no instance to a node" },
 } as const satisfies Record<string, FeatureDeclaration>;

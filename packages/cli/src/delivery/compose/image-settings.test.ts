@@ -6,6 +6,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import type { ServiceImage } from "@aether/node/internal/delivery/compose/convert/conversion";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
+import { isImageVolume } from "@aether/core/internal/workloads/names/image-volume";
 
 /** The template of a service with these keys, whose image has this configuration. */
 function convert(keys: string, config: object, known: ServiceImage = {}, image = "app") {
@@ -79,29 +80,9 @@ describe("VOLUME", () => {
     expect(blueprint.services[0]!.workload.file.require_volumes).toBe(required);
   });
 
-  const ofPostgres = declaring("/var/lib/postgresql/data");
-
-  it.each(["command: pgbench --host db", `entrypoint: [sh, -c, "while sleep 1h; do pg_dump -h postgres -U postgres; done"]`])(
-    "is no volume of a database's client, which cannot write there either: %s",
-    (keys) => {
-      const { volumes, container } = convert(keys, ofPostgres, {}, "postgres:17");
-      expect(volumes).toEqual([]);
-      expect(container?.tmpfs).toMatchObject([{ path: "/var/lib/postgresql/data", readOnly: true }]);
-    },
-  );
-
-  it.each([
-    "command: /start.sh",
-    `command: [sh, -c, "pg_isready -h db && docker-entrypoint.sh postgres"]`,
-    `command: [sh, -c, "psql -h db -f /init.sql; exec postgres -c port=5433"]`,
-    "command: pg_dump --file /var/lib/postgresql/data/dump",
-  ])("is a volume of a service that may write there: %s", (keys) => {
-    expect(convert(keys, ofPostgres, {}, "postgres:17").volumes).toHaveLength(1);
-  });
-
-  it("stays mounted when a server becomes a client", () => {
-    const { volumes: mounted } = convert("", ofPostgres, {}, "postgres:17");
-    expect(convert("command: psql", ofPostgres, { mounted }, "postgres:17").volumes).toEqual(mounted);
+  it("is a volume that its node will watch, also of a database's client", () => {
+    const { volumes } = convert("command: pgbench --host db", declaring("/var/lib/postgresql/data"), {}, "postgres:17");
+    expect(volumes.map(isImageVolume)).toEqual([true]);
   });
 
   it("stays mounted when the next image drops it, or cannot be read", () => {

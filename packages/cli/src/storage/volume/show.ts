@@ -51,7 +51,7 @@ export const run: Run = (call, shell) =>
       readers: volume.readers?.join(", ") ?? "",
       size: `${volumeSizeText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
       limit: sizeBytes > 0 && hasFilesOnNode(driver) && volume.isLimited !== true ? "none; a raised size becomes one" : "",
-      used: usageText(volume) ?? "",
+      used: volume.isEmpty === true ? "only the image's files, so it ties its instance to no node" : (usageText(volume) ?? ""),
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",

@@ -12,7 +12,7 @@ import { disruptionOf } from "../disruption/state.ts";
 import { describeDeletedMachine } from "./deleted-machine.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { listKeptVolumes } from "../../storage/volume/state.ts";
 import { recoveryRemedy } from "./recovery-remedy.ts";
 
 export const memberDown: Condition<NodeRow> = {
@@ -57,7 +57,7 @@ function describeSilentHost(world: World, name: string): Finding {
   const ifDead = recovery ?? replaceRemedy(name);
   const fence = world.get(fences, name)?.row;
   const isConfirmedOff = fence?.state === "proven" && fence.proof?.by === "operator";
-  const holdsOnlyCopy = recovery === undefined && world.countBy(volumes, "kept", name) > 0;
+  const holdsOnlyCopy = recovery === undefined && listKeptVolumes(world, name).length > 0;
   if (holdsOnlyCopy)
     return { ...down, alternatives: [{ ...ifDead, cost: { kind: "data", text: "its volumes, which have no backup" } }] };
   return isConfirmedOff ? { ...down, next: ifDead, alternatives: [down.next] } : { ...down, alternatives: [ifDead] };

@@ -1,7 +1,7 @@
 /** What people are told about a node whose cloud machine was deleted. The status, alerts, fences and `aether why` all use these words. */
 import * as Schema from "effect/Schema";
 import type { World } from "../../kernel/world.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { listKeptVolumes } from "../../storage/volume/state.ts";
 import { agentLifecycle, agents } from "../agent/state.ts";
 import { cloudInstances, deletedAtVendor, type CloudInstanceRow } from "../cloud-instance/state.ts";
 import { members } from "./state.ts";
@@ -29,7 +29,7 @@ function isMissed(world: World, machine: CloudInstanceRow): boolean {
 /** Data comes first. */
 function chooseNextStep(world: World, node: string): DeletedMachine["next"] {
   const recovery = recoveryRemedy(world, node);
-  const lost = world.by(volumes, "kept", node);
+  const lost = listKeptVolumes(world, node);
   if (recovery !== undefined && (lost.some(({ row }) => row.replica?.copy) || hasPeerInPool(world, node)))
     return { when: "to bring its data back on other nodes", command: recovery.command };
   const mirrored = lost.find(({ row }) => row.drbd !== undefined);

@@ -5,11 +5,11 @@ import type { World } from "../../kernel/world.ts";
 import { findLastBackupTime } from "../../storage/backup/state.ts";
 import { hasCurrentLog } from "../../storage/database/state.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
-import { volumes, type Volume } from "../../storage/volume/state.ts";
+import { listKeptVolumes, type Volume } from "../../storage/volume/state.ts";
 
 /** Undefined unless a volume of the node has a copy or a backup. The command gives up no volume, also if others have neither. */
 export function recoveryRemedy(world: World, node: string): Remedy | undefined {
-  const held = world.by(volumes, "kept", node);
+  const held = listKeptVolumes(world, node);
   const unmirrored = held.filter(({ row }) => !peersOf(row).some((copy) => isCurrent(world, copy)));
   const withoutLog = unmirrored.filter(({ id }) => !hasCurrentLog(world, id));
   const copyTimes = withoutLog.flatMap((volume) => newestCopyAt(world, volume) ?? []);

@@ -2,10 +2,18 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { isKnownEmpty, listLiveWriters, type Volume, volumes } from "../../storage/volume/state.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
 import { hasDataFolder, workloads } from "../../workloads/workload/state.ts";
 import { isLastCurrent } from "../../storage/drbd/state.ts";
+
+/** The node's own volumes that may hold data when it goes. An empty one counts while its instance may yet stop in order, and save to it. */
+export function listVolumesAtRisk(world: World, node: string): readonly Volume[] {
+  const isReachable = world.get(agents, node)?.row.contact === "reachable";
+  return world
+    .by(volumes, "kept", node)
+    .filter((volume) => !isKnownEmpty(world, volume.row) || (isReachable && listLiveWriters(world, volume).length > 0));
+}
 
 /** The volumes whose data may be only on this node: its own, and its replicas of volumes whose primary is silent, has left or is behind. */
 export function volumesOn(world: World, node: string): readonly string[] {
@@ -14,7 +22,7 @@ export function volumesOn(world: World, node: string): readonly string[] {
     const primary = world.get(agents, row.node)?.row;
     return primary?.contact !== "reachable" || primary.left || isLastCurrent(row, node);
   });
-  return [...world.by(volumes, "kept", node).filter(({ row }) => row.lost === undefined), ...orphans].map(({ id }) => id);
+  return [...listVolumesAtRisk(world, node).filter(({ row }) => row.lost === undefined), ...orphans].map(({ id }) => id);
 }
 
 /** The volumes that have failed over from this node. Only its disk has their last writes before that. */

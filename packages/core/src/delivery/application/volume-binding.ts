@@ -12,7 +12,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { ownerOfVolume, applicationOwner } from "../../storage/consent/volume.ts";
 import { VolumeNamed } from "../../storage/volume/events.ts";
-import { asMigrated, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { isKnownEmpty, asMigrated, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
 import { membersOf, ownVolumesOf, whyNotOnOneNode, type Member } from "../../storage/claim/volume-group.ts";
 import { chooseLead, mountingWorkloads } from "../../workloads/placement/volume-users.ts";
@@ -193,7 +193,9 @@ function scatteredDataRefusal(world: World, { name, entry, users }: Declaration,
   // A group may be apart while its volumes are restored one by one. That must not hold up its releases.
   const mounting = world.by(workloads, "applicationVolume", id);
   if (users.every((user) => mounting.some((each) => each.id === user.id))) return null;
-  const own = users.flatMap((user) => ownVolumesOf(world, user).filter((volume) => Number(slotOf(volume.id)) < user.instances));
+  const own = users
+    .flatMap((user) => ownVolumesOf(world, user).filter((volume) => Number(slotOf(volume.id)) < user.instances))
+    .filter(({ row }) => !isKnownEmpty(world, row));
   const [first, ...others] = shared === undefined ? own : [shared, ...own];
   const stray = others.find(({ row }) => row.node !== first?.row.node);
   if (first === undefined || stray === undefined) return null;

@@ -27,7 +27,7 @@ import { NodeAnswer, showNode } from "./node.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 import { observedPublicHost } from "../../cluster/public-address/state.ts";
 import { withHost } from "../../kernel/address.ts";
-import { listTiedVolumes } from "../../storage/volume/state.ts";
+import { volumes, listTiedVolumes } from "../../storage/volume/state.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { operatorAddressIn } from "../../config/hosts-settings.ts";
 import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
@@ -159,7 +159,9 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
 function chooseDrain(world: World, name: string, request: typeof DrainRequest.Type) {
   const { keepVolumes = false, deadlineMs, ...rest } = request;
   const isOrdered = world.get(agents, name)?.row.volumeMoves !== undefined;
-  const hasData = listTiedVolumes(world, name).length > 0 || listStandbysOn(world, name).length > 0;
+  // An empty volume has to move too if its instance saves to it while it stops.
+  const hasWatched = world.by(volumes, "kept", name).some(({ row }) => row.isWatched === true);
+  const hasData = hasWatched || listTiedVolumes(world, name).length > 0 || listStandbysOn(world, name).length > 0;
   const concernsVolumes = keepVolumes ? isOrdered : hasData;
   if (concernsVolumes && supports(world, "drainedVolumes")) return DrainWithVolumes.unparsed(name, request);
   if (deadlineMs !== undefined) return DrainWithin.unparsed(name, { ...rest, deadlineMs });

@@ -13,7 +13,7 @@ import { resolveBackupPolicy } from "../../storage/backup/target.ts";
 import { databases } from "../../storage/database/state.ts";
 import { restoreWindowMsOf } from "../../storage/database/window.ts";
 import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
-import { volumes, writerOf } from "../../storage/volume/state.ts";
+import { hasData, isKnownEmpty, volumes, writerOf } from "../../storage/volume/state.ts";
 import { endsByFence, placements } from "../../workloads/placement/state.ts";
 import { mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import { isTiedToNode } from "../../workloads/spec/lease.ts";
@@ -66,7 +66,7 @@ export function findVolumesWithoutBackup(world: World): string | null {
   const lacking: string[] = [];
   for (const volume of world.all(volumes)) {
     const hasWorkload = world.get(workloads, writerOf(volume)) !== undefined || mountingWorkloads(world, volume.id).length > 0;
-    const isInUse = volume.row.wanted === "kept" && volume.row.used && hasWorkload;
+    const isInUse = hasData(world, volume.row) && hasWorkload;
     if (isInUse && catalogOf(world, volume.id).backups.length === 0) lacking.push(nameOfVolume(world, volume.id));
   }
   return lacking.length === 0 ? null : `volumes without a backup: ${someOf(lacking.toSorted(), namesMax)}`;
@@ -129,7 +129,8 @@ const isSinglePlace = ({ provider, region, zones }: CloudSettings): boolean =>
 function findVolumesOnSpot(world: World): string | null {
   const names = [...world.all(volumes)].flatMap(({ id, row }) => {
     const { spotVendor } = spotVendorField(world, row.node);
-    const isAtRisk = spotVendor !== undefined && row.wanted === "kept" && isLostWithSpotMachine(row.driver);
+    const isAtRisk =
+      spotVendor !== undefined && row.wanted === "kept" && !isKnownEmpty(world, row) && isLostWithSpotMachine(row.driver);
     return isAtRisk ? `${nameOfVolume(world, id)} on ${row.node}` : [];
   });
   return names.length === 0 ? null : `volumes that would be lost with their spot machines: ${someOf(names.toSorted(), namesMax)}`;

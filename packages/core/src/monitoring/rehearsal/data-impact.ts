@@ -9,7 +9,7 @@ import { peersOf } from "../../storage/drbd/state.ts";
 import { isResponding, usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { olderFilesText, planRecovery } from "../../storage/recovery/plan.ts";
 import { showVolume } from "../../storage/volume/show.ts";
-import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
+import { listKeptVolumes, viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { applicationOfSpec, isLeftByRemoval, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
@@ -35,7 +35,7 @@ export interface DataLoss {
 /** The largest loss first. */
 export function listDataLosses(aftermath: Aftermath, now: number): readonly DataLoss[] {
   const losses = aftermath.nodes
-    .flatMap((node) => aftermath.silent.by(volumes, "kept", node))
+    .flatMap((node) => listKeptVolumes(aftermath.silent, node))
     .filter(({ id, row }) => row.used && !isLeftByRemoval(aftermath.before, id))
     .flatMap((volume) => findDataLoss(aftermath, volume, now) ?? [])
     .toSorted((one, other) => (one.since ?? 0) - (other.since ?? 0));

@@ -23,6 +23,7 @@ import { findDisk } from "../../storage/cloud-disk/users.ts";
 import { zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
 import { mayGetNode } from "../../migration/disk/drain.ts";
 import { findDiskSet } from "../../scheduling/disks/disk-set.ts";
+import { hasOnlyEmptyVolumes } from "../../scheduling/plan/empty-volumes.ts";
 
 /** For the auction, the order and the receipts. */
 const startMsMin = 5_000;
@@ -89,7 +90,9 @@ function assessPlay(subject: Subject, aftermath: Aftermath, play: SchedulerPlay)
 
 function findDelay({ ready, workload }: Subject, aftermath: Aftermath): { readonly delayMs: number; readonly how: string } {
   const { before, untilLostMs, untilFencedMs, untilFailoverMs } = aftermath;
-  if (ready.every(({ row }) => row.exclusive !== true)) return { delayMs: untilLostMs, how: "starts elsewhere" };
+  const needsNoFence = ({ row }: Placement): boolean =>
+    row.exclusive !== true || hasOnlyEmptyVolumes(before, workload.row.spec, row);
+  if (ready.every(needsNoFence)) return { delayMs: untilLostMs, how: "starts elsewhere" };
   if (ready.some(({ row }) => hasCloudDisk(row)))
     return { delayMs: untilFencedMs + diskMoveMs, how: "starts elsewhere with its cloud disk after a fence, and loses nothing" };
   const copied = volumesOfWorkload(before, workload.id).filter(({ row }) => row.replica?.standbySince === undefined);

@@ -5,7 +5,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { groupOfSpec } from "../../storage/claim/application-volumes.ts";
 import { volumesOfGroup } from "../../storage/claim/volume-group.ts";
 import { isReader, isShared } from "../../workloads/spec/storage.ts";
-import { volumesOf, type Volume } from "../../storage/volume/state.ts";
+import { isKnownEmpty, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, mayKeepWork } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
@@ -55,7 +55,7 @@ export const awaitsDiskMove = (world: World, placement: Placement): boolean =>
 /** Whether the drain of the volume's node is to move it, and has not found that it cannot. */
 export function isDrainedAway(world: World, { row }: Volume): boolean {
   const order = world.get(agents, row.node)?.row.volumeMoves;
-  const isTied = row.wanted === "kept" && !isShared(row.driver) && row.drbd === undefined;
+  const isTied = row.wanted === "kept" && !isShared(row.driver) && row.drbd === undefined && !isKnownEmpty(world, row);
   return order !== undefined && isTied && row.leftByDrain?.order !== order;
 }
 
@@ -110,5 +110,5 @@ function isClient(world: World, row: PlacementRow): boolean {
 function hasDataOn(world: World, workload: Workload, slot: string, node: string): boolean {
   if (listKeptRootDisks(world, workload.id).some(({ row }) => row.slot === slot && row.node === node)) return true;
   const ownVolumes = volumesOf(world, workload.id, slot, workload.row.spec.template.volumes);
-  return ownVolumes.some(({ row }) => !isShared(row.driver) && row.node === node);
+  return ownVolumes.some(({ row }) => !isShared(row.driver) && row.node === node && !isKnownEmpty(world, row));
 }

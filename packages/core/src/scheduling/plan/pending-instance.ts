@@ -36,6 +36,7 @@ import { requestOfInstance, type DiskRequest } from "../../storage/cloud-disk/al
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { explainDiskWait } from "../../storage/cloud-disk/show.ts";
 import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
+import { hasOnlyEmptyVolumes, isExclusiveWithoutVolumes, mayLeaveBehind } from "./empty-volumes.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -101,7 +102,7 @@ export function findPendingInstance(
   const { slot, placements, active } = instance;
   const name = `${id}.${slot}`;
   const spec = specWithDisks(world, name, declared);
-  const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(declared)))?.row;
+  const holder = placements.find(({ row }) => holdsInstance(world, declared, row))?.row;
   const isAtHome = holder !== undefined && (holder.stay === true || findDataFolder(declared) !== undefined);
   if (isAtHome && placementPresence(world, holder) === "lost") return awayFromHome(name, declared, holder.node, "contact");
   if (holder !== undefined) return placementPresence(world, holder) === "present" ? null : heldBy(world, name, holder);
@@ -130,12 +131,12 @@ export function findPendingInstance(
     };
 
   const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
-  const data = volumesOf(world, id, slot, spec.template.volumes).map(located);
-  const { node, group, fileHolders, obstacle } = locateWithFiles(world, workload, spec, instance, data, successor);
+  const tying = volumesOf(world, id, slot, spec.template.volumes).filter((volume) => !mayLeaveBehind(world, volume));
+  const { node, group, fileHolders, obstacle } = locateWithFiles(world, workload, spec, instance, tying.map(located), successor);
   if (obstacle !== null) return obstacle;
   const needs = group === undefined ? [] : [...needsOfGroup(world, group)];
   for (const entry of spec.template.volumes) {
-    const volume = world.get(volumes, volumeIdOf(id, slot, entry));
+    const volume = tying.find((each) => each.id === volumeIdOf(id, slot, entry));
     const detail =
       claimObstacle(world, { workload: id, slot, spec }, entry, leaving?.id) ??
       (volume === undefined ? null : volumeObstacle(world, located(volume), spec, node, now));
@@ -164,6 +165,14 @@ export function findPendingInstance(
     ...(diskRequest && { diskRequest }),
     ...(fileHolders.length > 0 && { fileHolders }),
   };
+}
+
+/** Whether the instance gets no other placement until this one has ended. */
+function holdsInstance(world: World, spec: WorkloadSpec, row: PlacementRow): boolean {
+  if (row.ended !== null) return false;
+  if (row.hasLeftVolumes === true) return isExclusiveWithoutVolumes(spec);
+  if (row.exclusive !== true) return isExclusive(spec);
+  return placementPresence(world, row) === "present" || !hasOnlyEmptyVolumes(world, spec, row);
 }
 
 function listVolumeNeeds(entry: WorkloadSpec["template"]["volumes"][number], { id, row }: Volume): readonly string[] {

@@ -12,7 +12,7 @@ import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { describeVolume, fullNameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
 import { nameManyVolumes } from "../../workloads/names/resolve.ts";
-import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { hasData, isKnownEmpty, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import {
   applicationSlot,
   applicationVolumeIds,
@@ -69,7 +69,7 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   const comparison = { before, after, claims, nameVolume: nameManyVolumes(before) };
 
   const unused = findUnused(comparison);
-  const abandoned = undeclared.flatMap((name) => listVolumesOf(before, name)).filter(hasData);
+  const abandoned = undeclared.flatMap((name) => listVolumesOf(before, name)).filter(({ row }) => hasData(before, row));
   const empty = findEmpty(comparison, unused, abandoned);
   // A refusal has only the volumes that need consent, which may be the unused one alone.
   const hints = new Map(
@@ -111,8 +111,6 @@ export function findStakesOfEvents(
 export const touchedBy = (registry: Registry, events: readonly DomainEvent[]): Change["touched"] =>
   events.map(({ type, id }) => ({ noun: registry.nounOf(type)?.name ?? "", id }));
 
-const hasData = ({ row }: Volume): boolean => row.used && row.wanted === "kept";
-
 /** Its own, and those of its application that it mounts. */
 function listVolumesOf(world: World, name: string): readonly Volume[] {
   const claim = claimOf(world, name);
@@ -133,6 +131,7 @@ function findDeleted({ before, after, nameVolume }: Comparison, ids: ReadonlySet
   return [...ids].flatMap((id) => {
     const volume = before.get(volumes, id);
     if (volume === undefined || isDoomed(before, id) || !isDoomed(after, id)) return [];
+    if (isKnownEmpty(before, volume.row)) return [];
     return describeVolume(before, volume, "deleted", nameVolume);
   });
 }
@@ -148,7 +147,7 @@ function findUnused({ before, after, claims, nameVolume }: Comparison): readonly
   };
   return claims.flatMap(({ old, next }) => {
     if (old === undefined) return [];
-    const named = namedVolumes(before, old).filter(hasData);
+    const named = namedVolumes(before, old).filter(({ row }) => hasData(before, row));
     const left = named.filter((volume) => !stillUsed.has(volume.id) && !isUsedByWriter(volume));
     return left.flatMap((volume) => {
       const stake = describeVolume(before, volume, "unused", nameVolume);
@@ -168,7 +167,8 @@ function findHandedOver({ before, after, claims, nameVolume }: Comparison): read
     const isNew = ({ id }: Volume): boolean => old?.owner !== next.owner || !namesVolume(old, id);
     return namedVolumes(before, next).flatMap((volume) => {
       const owner = ownerOfVolume(before, volume);
-      if (!hasData(volume) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner) return [];
+      if (!hasData(before, volume.row) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner)
+        return [];
       if (owner === null && isStandalone(volume.id)) return [];
       const needsConsent = !adoptsByName(next, volume.id);
       return { ...describeVolume(before, volume, "handed-over", nameVolume), needsConsent, newOwner: next.owner };
@@ -200,7 +200,9 @@ function findEmpty(
       const renamed = abandonedByName.get(namePart(id));
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
       const leftEarlier = leftAtRemoval.find((each) => instancePart(each) === instancePart(id));
-      const ofFirstInstance = after.get(volumes, firstId)?.row.used === true ? firstId : undefined;
+      const first = after.get(volumes, firstId)?.row;
+      if (first !== undefined && isKnownEmpty(after, first)) return [];
+      const ofFirstInstance = first?.used === true ? firstId : undefined;
       const predecessor = renamed ?? left ?? leftEarlier;
       // A new member of a group is meant to start empty: its peers give it the data.
       const joinsPeers = next.spec.template.peers !== undefined && ofFirstInstance !== undefined;
@@ -239,7 +241,7 @@ function isKept(world: World, claim: Claim, id: string): boolean {
 /** The volumes with data that this name has had under the same owner, and that the claim does not name. */
 function findOwnUnnamed(world: World, claim: Claim): readonly string[] {
   const own = world.by(volumes, "workload", claim.name).filter((volume) => ownerOfVolume(world, volume) === claim.owner);
-  return own.filter((volume) => hasData(volume) && !namesVolume(claim, volume.id)).map(idOf);
+  return own.filter((volume) => hasData(world, volume.row) && !namesVolume(claim, volume.id)).map(idOf);
 }
 
 /** Of "db.0.data": "db.0" and "0.data". */

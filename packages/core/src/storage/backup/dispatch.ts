@@ -72,6 +72,7 @@ import { explainDiskDelay, placeRestored, requestOfJob, whyNoDiskFor } from "./c
 import { isVolumeLost } from "../volume/loss.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
+import { endWatch } from "../../workloads/placement/volume-watch.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -257,7 +258,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
   };
   const withStorage = { ...terms, ...storageTerms(world, job.row, terms) };
   const ordered = VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
-  return [...placed.events, ordered, ...requestFlush(world, task)];
+  return [...placed.events, ...(replacesData(task) ? endWatch(world, volume) : []), ordered, ...requestFlush(world, task)];
 }
 
 function capturesInPasses(world: World, { task, vm }: VolumeJobRow, node: string): boolean {

@@ -65,7 +65,7 @@ import { findExpired } from "./replaced-data.ts";
 import { recordFailedParts } from "./sets/missed.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
-import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
+import { hasNothingToBackUp, declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { findMachineTask } from "./sets/machine/disks.ts";
 import { machineCommitEvents, machineEndEvents, machineFault } from "./sets/machine/jobs.ts";
 import { request } from "./request.ts";
@@ -425,7 +425,7 @@ function findSchedule(world: World, volume: string, kind: ScheduledKind): Schedu
 
   const row = world.get(volumes, volume)?.row;
   const hasData = row?.wanted === "kept" && row.used;
-  if (!hasData) return undefined;
+  if (!hasData || hasNothingToBackUp(world, volume)) return undefined;
   // The workload must still have the volume: attached to one of its machines, or as an entry of its file.
   if (row.attachedTo === undefined && entryOfVolume(world, volume) === undefined) return undefined;
   const name = declarationOf(world, volume)?.name;

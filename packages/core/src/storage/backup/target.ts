@@ -4,7 +4,7 @@ import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { snapshotPolicyOf } from "../../sites/profile/state.ts";
 import type { JobTask, Snapshot } from "../job/shapes.ts";
-import { asMigrated, volumes } from "../volume/state.ts";
+import { isKnownEmpty, asMigrated, volumes } from "../volume/state.ts";
 import type { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { isShared, isStandalone, storageOf } from "../../workloads/spec/storage.ts";
 import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
@@ -21,6 +21,12 @@ export function declarationOf(world: World, id: string): ReturnType<typeof entry
   const row = world.get(volumes, id)?.row;
   if (entry !== undefined) return asMigrated(entry, row);
   return row !== undefined && isStandalone(id) ? { name: id, path: "", sizeBytes: row.sizeBytes, ...storageOf(row) } : undefined;
+}
+
+/** Whether backups and snapshots pass the volume over. The command of `before` may write a dump into an empty one. */
+export function hasNothingToBackUp(world: World, id: string): boolean {
+  const row = world.get(volumes, id)?.row;
+  return row !== undefined && isKnownEmpty(world, row) && resolveBackupPolicy(world, id).before === undefined;
 }
 
 /** Whether the caller may know of its jobs, snapshots and backups. */

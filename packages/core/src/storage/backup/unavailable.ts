@@ -12,7 +12,7 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { isDataGone } from "./gone-data.ts";
 import { catalogOf } from "./state.ts";
-import { volumes, type Volume } from "../volume/state.ts";
+import { hasData, volumes, type Volume } from "../volume/state.ts";
 import { isPreview } from "../../delivery/application/state.ts";
 import { describeLoss, isVolumeLost } from "../volume/loss.ts";
 import { describeWaitingDisk } from "../cloud-disk/show.ts";
@@ -30,7 +30,7 @@ export const volumeUnavailable: Condition = {
     const volume = world.get(volumes, id);
     if (volume === undefined) return null;
     const { row } = volume;
-    if (row.wanted !== "kept" || !row.used || isShared(row.driver)) return null;
+    if (!hasData(world, row) || isShared(row.driver)) return null;
     const hasLostData = isVolumeLost(world, row);
     if (hasLostData && row.replica?.copy) return null;
     const isOnDisk = !hasLostData && isOnCloudDisk(row.driver);

@@ -55,6 +55,7 @@ import { beginEvents, asBorn } from "./new-volume.ts";
 import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
+import { watchEvents } from "../../workloads/placement/volume-watch.ts";
 
 /** One instance of a workload. */
 export interface Claimant {
@@ -233,10 +234,11 @@ function* writerEvents(
     yield events.VolumeBound.of(id, { node, driver, sizeBytes, tenant: spec.tenant ?? null });
     yield* beginEvents(world, id);
   } else {
-    // Any other volume has pinned the instance to its own node.
+    // Any other volume has pinned the instance to its own node, or is empty and begins anew.
     const followsInstance = (isShared(driver) && !isApplicationVolume(world, id)) || row.node === unbound;
     if (followsInstance && row.node !== node) yield events.VolumeMoved.of(id, { node });
   }
+  yield* watchEvents(world, id, entry, node);
   // The driver and location of a volume that exists cannot change, so its key differs only if the mount options do.
   if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
     yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });

@@ -1,5 +1,5 @@
 /** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
-import { failedOverVolumesOn, volumesOn } from "../../cluster/member/removal-risks.ts";
+import { listVolumesAtRisk, failedOverVolumesOn, volumesOn } from "../../cluster/member/removal-risks.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -73,7 +73,7 @@ export function describeVolume(
  * For the same reason, the data that a failover has left there counts.
  */
 export function findStakesOfDisk(world: World, node: string): Stakes {
-  const held = world.by(volumes, "kept", node).filter(({ row }) => !isShared(row.driver));
+  const held = listVolumesAtRisk(world, node).filter(({ row }) => !isShared(row.driver));
   const nameVolume = nameManyVolumes(world);
   const atStake = held.map((volume): VolumeAtStake => {
     const { replica } = volume.row;

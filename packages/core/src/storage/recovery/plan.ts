@@ -58,8 +58,9 @@ export interface Survivors {
 
 type LostVolume = Pick<VolumeShown, "id" | "fullName" | "replication" | "copies">;
 
-/** Shared storage and cloud disks outlive a node. */
-export function isLostWith(node: string, { node: holder, deleting, lost, driver }: VolumeShown): boolean {
+/** Shared storage and cloud disks outlive a node. An empty volume begins anew wherever its instance starts. */
+export function isLostWith(node: string, { node: holder, deleting, lost, driver, isEmpty }: VolumeShown): boolean {
+  if (isEmpty === true) return false;
   return holder === node && !deleting && (lost !== undefined || !(isShared(driver) || isOnCloudDisk(driver)));
 }
 

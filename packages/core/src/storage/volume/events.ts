@@ -27,6 +27,22 @@ export const VolumeDated = defineEvent({
 export const VolumeUsed = defineEvent({ type: "VolumeUsed", fields: {} });
 /** The vendor has deleted the machine whose own disk held its data. The row keeps the node, whose name may get another machine. */
 export const VolumeLost = defineEvent({ type: "VolumeLost", level: levelFor("lostVolumes"), fields: {} });
+/** Its node is to report whether it holds only its image's files, and that is not known now. See workloads/placement/volume-watch.ts. */
+export const VolumeWatched = defineEvent({ type: "VolumeWatched", level: levelFor("emptyVolumes"), fields: {} });
+/** `incarnation` is that of its node's agent. */
+export const VolumeFoundEmpty = defineEvent({
+  type: "VolumeFoundEmpty",
+  level: levelFor("emptyVolumes"),
+  fields: { incarnation: Index },
+});
+/** It has or may get data, and is an ordinary volume from now on. */
+export const VolumeWatchEnded = defineEvent({ type: "VolumeWatchEnded", level: levelFor("emptyVolumes"), fields: {} });
+/** It was empty, and begins anew on this node. The former node sets aside what has been written there after all. */
+export const VolumeRenewed = defineEvent({
+  type: "VolumeRenewed",
+  level: levelFor("emptyVolumes"),
+  fields: { node: NodeName, generation: Index },
+});
 export const VolumeDeletionOrdered = defineEvent({ type: "VolumeDeletionOrdered", fields: {} });
 export const VolumeDeleted = defineEvent({ type: "VolumeDeleted", fields: {} });
 /** The row goes and no data is touched: it was never used, or was to be deleted and its node is gone. */
@@ -238,6 +254,10 @@ export const volumeEvents = [
   VolumeStandbyBegun,
   VolumePromotedWithoutLoss,
   VolumeLost,
+  VolumeWatched,
+  VolumeFoundEmpty,
+  VolumeWatchEnded,
+  VolumeRenewed,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

@@ -16,6 +16,8 @@ export interface VolumeOrder extends Storage {
   readonly used?: boolean;
   /** When it was made as a new volume. Data with an older epoch mark is an earlier volume's. Level 9. */
   readonly madeAt?: Epoch;
+  /** The receipts of its placement are to say whether it holds only its image's files (workloads/placement/volume-watch.ts). Level 9. */
+  readonly isWatched?: true;
   /** Of a standalone volume that has one. */
   readonly tenant?: string;
   /** The aborted migrations whose note `closed` on shared storage is void. */

@@ -74,7 +74,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...storageOf(row),
       sizeBytes,
       tenant,
-      used,
+      // An empty volume has no backup, and a rebuild must not wait for one.
+      used: used && row.empty === undefined,
       ...(workload !== undefined && { workload }),
       ...(row.keptFor !== undefined && { keptFor: row.keptFor }),
       ...(row.keptAs !== undefined && { keptAs: row.keptAs }),
@@ -89,7 +90,10 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...(row.wanted === "deleted" && { deleted: true }),
     };
   },
-  observed: (row) => Object.fromEntries(Object.entries(row).filter(([field]) => !Object.hasOwn(Desired.fields, field))),
+  observed: (row) => ({
+    ...Object.fromEntries(Object.entries(row).filter(([field]) => !Object.hasOwn(Desired.fields, field))),
+    ...(row.empty !== undefined && { used: row.used }),
+  }),
   row: (wanted, observed) => {
     const { deleted: _deleted, ...desired } = wanted as typeof Desired.Type;
     return { ...unreplicated, ...desired, ...(observed as Pick<VolumeRow, "wanted" | "index">) };

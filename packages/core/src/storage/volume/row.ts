@@ -6,7 +6,9 @@ import type { Storage } from "../../workloads/spec/storage.ts";
 import type { CopyOrder, DrbdOrder, DrbdReport } from "../drbd/order.ts";
 
 export interface VolumeRow
-  extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt" | "isLimited"> {
+  extends
+    Binding,
+    Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt" | "isLimited" | "isWatched"> {
   /** When it began empty, unless a backup has been restored into it since. Level 9. */
   readonly begunAt?: number;
   /** The workload that writes to it. Default: the first part of the volume's id. */
@@ -46,6 +48,10 @@ export interface VolumeRow
   readonly used: boolean;
   /** The entry that recorded the deletion of its node's machine, until it has data again. Level 9. Ask loss.ts, which knows cloud disks too. */
   readonly lost?: { readonly index: number; readonly at: number };
+  /** The entry that found a watched volume empty, and the incarnation of its node's agent. Level 9. Ask `isKnownEmpty`. */
+  readonly empty?: { readonly index: number; readonly incarnation: number };
+  /** The nodes that it has left as an empty volume, until each reports whether it was. Level 9. */
+  readonly leftEmptyOn?: readonly string[];
   readonly processPaths?: ProcessPaths;
   readonly replica: {
     readonly node: string;

@@ -1,6 +1,6 @@
 import { findingsField } from "../../cluster/findings/findings-field.ts";
 import type { World } from "../../kernel/world.ts";
-import { unbound, type Volume } from "./state.ts";
+import { isKnownEmpty, unbound, type Volume } from "./state.ts";
 import { estimateLossMs, isResponding, promotionRefusal, usersOfVolume } from "../failover/volume-failover.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { findFailedDisk } from "../failover/disk-set.ts";
@@ -63,6 +63,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     node,
     driver,
     sizeBytes,
+    ...(isKnownEmpty(world, row) && { isEmpty: true }),
     ...(hasLimit(row) && { isLimited: true }),
     ...(usedBytes !== null && { usedBytes }),
     tenant,

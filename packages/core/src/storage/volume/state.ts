@@ -9,6 +9,7 @@ import { withFormerFullName } from "../../workloads/names/former-full-names.ts";
 import type { VolumeEvent } from "./events.ts";
 import { roomSums } from "../../workloads/bid/protocol.ts";
 import {
+  slotOf,
   isSamePlace,
   isShared,
   isStandalone,
@@ -24,9 +25,12 @@ import {
 import type { DrbdEvent } from "../drbd/events.ts";
 import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot } from "../drbd/state.ts";
 import type { DrbdSet, VolumeRow } from "./row.ts";
-import { asideTimeOf } from "../job/limits.ts";
 import { isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { diskAtLocation } from "../cloud-disk/order.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
+import { placements, type Placement } from "../../workloads/placement/state.ts";
+import { leftoversMax, leftoversWith, withReportedLeftovers } from "./evolve-leftovers.ts";
+import { evolveWatch, isWatchEvent, withoutEmpty, withoutWatch } from "./evolve-watch.ts";
 
 export type Volume = Stored<VolumeRow>;
 
@@ -39,7 +43,6 @@ type AttachmentEvent = Extract<VolumeEvent, { type: `Volume${"Attach" | "Detach"
 
 type MigrationEvent = Extract<VolumeEvent, { type: `Volume${"Migrated" | "Rebound" | "Reopened" | "LeftByDrain"}` }>;
 
-const leftoversMax = 16;
 const formerlyMax = 16;
 const reopenedMax = 16;
 
@@ -140,9 +143,29 @@ export const volumesOf = (
   named: readonly VolumeUse[],
 ): readonly Stored<VolumeRow>[] => named.flatMap((entry) => world.get(volumes, volumeIdOf(workload, slot, entry)) ?? []);
 
+/**
+ * Whether it stands for an image's `VOLUME`, and holds only the image's files (workloads/placement/volume-watch.ts). The rules of placements, backups, alerts and
+ * stakes pass such a volume over. A recovery may have lost the news of its first data, so a finding from before one is void.
+ */
+export function isKnownEmpty(world: World, row: VolumeRow): boolean {
+  if (row.empty === undefined || row.wanted !== "kept" || isInherited(world, row.empty.index)) return false;
+  return isDefaultStorage(row) && row.replica === null && (row.readers ?? row.shortName) === undefined;
+}
+
+/** Whether anything would be lost with it. */
+export const hasData = (world: World, row: VolumeRow): boolean => row.used && row.wanted === "kept" && !isKnownEmpty(world, row);
+
+/** The volumes on the node's own disk, without those that are known to be empty. */
+export const listKeptVolumes = (world: World, node: string): readonly Volume[] =>
+  world.by(volumes, "kept", node).filter(({ row }) => !isKnownEmpty(world, row));
+
+/** The placements of its instance that have not ended. */
+export const listLiveWriters = (world: World, volume: Volume): readonly Placement[] =>
+  world.by(placements, "instance", `${writerOf(volume)}.${slotOf(volume.id)}`).filter(({ row }) => row.ended === null);
+
 /** The volumes that only this node can reach. Those with synchronous copies leave a node by a handover instead (drbd/review.ts). */
 export const listTiedVolumes = (world: World, node: string): readonly Volume[] =>
-  [...world.by(volumes, "kept", node), ...world.by(volumes, "onCloudDisk", node)].filter(({ row }) => row.drbd === undefined);
+  [...listKeptVolumes(world, node), ...world.by(volumes, "onCloudDisk", node)].filter(({ row }) => row.drbd === undefined);
 
 /** The entry with the storage that its volume has now, if it names one that a migration has left, or leaves a cloud disk to the cluster. */
 export function asMigrated<V extends Storage>(entry: V, row: VolumeRow | undefined): V {
@@ -155,9 +178,9 @@ export function asMigrated<V extends Storage>(entry: V, row: VolumeRow | undefin
 export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
   const next = applyEvent(row, event, context);
   if (next?.lost === undefined) return next;
-  // A loss ends when another node's data takes over, a restore fills the volume, or an instance has found its data after all.
+  // A loss ends when another node's data takes over, a restore fills the volume, it begins anew, or an instance has found its data after all.
   const { lost: _lost, ...found } = next;
-  return next.node !== row?.node || event.type === "VolumeRestored" || event.type === "VolumeUsed" ? found : next;
+  return next.node !== row?.node || ["VolumeRestored", "VolumeRenewed", "VolumeUsed"].includes(event.type) ? found : next;
 }
 
 function applyEvent(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
@@ -172,6 +195,7 @@ function applyEvent(row: VolumeRow | undefined, event: VolumeEvent, context: Eve
   }
   if (row === undefined) throw new Error(`${event.type} of volume ${event.id}, which does not exist`);
   if (isDrbdEvent(event)) return evolveDrbd(row, event, context);
+  if (isWatchEvent(event)) return evolveWatch(row, event, context);
   switch (event.type) {
     case "VolumeBegun":
       return { ...row, madeAt: { generation: event.generation, index }, begunAt: context.at };
@@ -234,7 +258,7 @@ function evolveMigration(row: VolumeRow, event: MigrationEvent, { index }: Event
   switch (event.type) {
     case "VolumeMigrated":
       return {
-        ...withoutSlot(withNewDataOn(row, event.node)),
+        ...withoutSlot(withNewDataOn(withoutEmpty(row), event.node)),
         node: event.node,
         index,
         used: true,
@@ -346,7 +370,7 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
       return { ...row, replica: replica && { ...replica, preparedFor: row.promotion?.epoch.index ?? 0 } };
     case "VolumePromoted":
       return {
-        ...row,
+        ...withoutWatch(row),
         ...unreplicated,
         index,
         node: replica?.node ?? row.node,
@@ -359,9 +383,14 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
     case "VolumeLeftoversReported":
       return withReportedLeftovers(row, event.node, event.folders);
     case "VolumeRestored":
-      return { ...restoredOn(withOneCopy(withNewDataOn(row, event.node)), event.node), index, used: true, wanted: "kept" };
+      return {
+        ...restoredOn(withOneCopy(withNewDataOn(withoutWatch(row), event.node)), event.node),
+        index,
+        used: true,
+        wanted: "kept",
+      };
     case "VolumeReclaimed":
-      return reclaimed(row, event, context);
+      return reclaimed(withoutEmpty(row), event, context);
     default:
       throw foreignEvent("volume", event);
   }
@@ -385,17 +414,6 @@ function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch
     return { ...row, index, node, promoted, drbd: withOnly(row.drbd, node, "outdated", index) };
   const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
   return { ...withOneCopy(row), ...unreplicated, index, node, leftovers, promoted };
-}
-
-function withReportedLeftovers(row: VolumeRow, node: string, folders: readonly string[]): VolumeRow {
-  const reported = { ...row, leftovers: leftoversWith(row, node, folders) };
-  if (row.failedOverFrom === undefined || folders.some((folder) => asideTimeOf(folder) !== undefined)) return reported;
-  return { ...reported, failedOverFrom: row.failedOverFrom.filter((other) => other !== node) };
-}
-
-function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
-  const others = leftovers.filter((each) => each.node !== node);
-  return folders?.length === 0 ? others : [...others, { node, folders }].slice(-leftoversMax);
 }
 
 type Names = Pick<VolumeRow, "keptFor" | "shortName" | "tenant">;

@@ -25,6 +25,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(levelSupports(level, "volumeLimits") && row.isLimited && { isLimited: true }),
       used,
       ...(levelSupports(level, "guardedVolumes") && row.madeAt !== undefined && { madeAt: row.madeAt }),
+      ...(levelSupports(level, "emptyVolumes") && row.isWatched && { isWatched: true }),
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),

@@ -4,6 +4,7 @@ import { CloseAccess, OpenAccess } from "./commands.ts";
 import { AccessClosed, AccessOpened } from "./events.ts";
 import { forwardsMax } from "./forward-limit.ts";
 import { accesses } from "./state.ts";
+import { endWatch } from "../placement/volume-watch.ts";
 
 const commandLimit = { max: 64, what: "shells, commands and copies" };
 const forwardLimit = { max: forwardsMax, what: "forwarded connections" };
@@ -17,7 +18,9 @@ export const accessRules = [
     if (open.filter((other) => (other.isForward === true) === isForward).length >= max)
       return reject("too_many", `${max} ${what} are open in ${id}`, `see whose they are: aether cluster history access/${id}`);
     const late = openedAt === undefined ? {} : { openedAt };
-    return { events: [AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late })] };
+    const opened = AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late });
+    // For an instance that does not run, `placement` is the id of the volume. No task would notice what is copied there.
+    return { events: [opened, ...(kind === "download" ? [] : endWatch(world, placement))] };
   }),
   CloseAccess.decidedBy((world, { id, code, session }) => {
     const found = world.get(accesses, id)?.row.open.find((other) => other.session === session);

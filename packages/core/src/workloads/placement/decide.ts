@@ -7,25 +7,26 @@ import { reject } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { VolumePathsRecorded, VolumeReleased, VolumeUsed } from "../../storage/volume/events.ts";
-import { volumes, volumesOf } from "../../storage/volume/state.ts";
+import { VolumeFoundEmpty, VolumePathsRecorded, VolumeReleased, VolumeUsed } from "../../storage/volume/events.ts";
+import { isKnownEmpty, type Volume, volumes, volumesOf } from "../../storage/volume/state.ts";
 import { isPortable, isTiedToNode } from "../spec/lease.ts";
-import { isPlugged, isReader, isStandalone } from "../spec/storage.ts";
+import { volumeIdOf, isPlugged, isReader, isStandalone } from "../spec/storage.ts";
 import { hasDataFolder, templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { answerTo, withDisks } from "./disks.ts";
 import { PlacementDiskReleased, PlacementLinesKept, PlacementMoveRequested, PlacementReported } from "./events.ts";
 import { lastLinesLimits } from "./last-lines.ts";
-import type { VolumePaths } from "./report.ts";
+import type { VolumeContent, VolumePaths } from "./report.ts";
 import { isActive, placements, runKey, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
 import { hasLastingRootDisk, keepsRootDisk } from "./own-files.ts";
 import { isMirrored } from "../spec/drivers.ts";
+import { contentEvents } from "./volume-watch.ts";
 
 export const placementReportRule = ReportPlacement.decidedBy(
-  (world, { id, stamp, state: { paths = [], lastLines = [], ...state } }, { actor }) => {
+  (world, { id, stamp, state: { paths = [], lastLines = [], volumeContents = [], ...state } }, { actor }) => {
     const row = world.get(placements, id)?.row;
     if (row === undefined || !speaksFor(world, actor, row))
       return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
@@ -35,7 +36,10 @@ export const placementReportRule = ReportPlacement.decidedBy(
     const isOnlyBoot = agent?.handover === null && agent.report?.stamp.boot === stamp.boot;
     if (isFinal(state.phase) && !isOnlyBoot && (row.singleton ?? templateOf(world, row)?.singleton) === true)
       return reject("not_ready", `another boot of node ${row.node} may still run ${id}`);
-    const derived = [...volumeEvents(world, row, state.phase), ...diskEvents(world, id, { ...row, report: { stamp, state } })];
+    const derived = [
+      ...volumeEvents(world, row, state.phase, volumeContents),
+      ...diskEvents(world, id, { ...row, report: { stamp, state } }),
+    ];
     const ofPaths = state.phase === "refused" ? [] : pathEvents(world, row, paths);
     return {
       events: [PlacementReported.of(id, { stamp, state }), ...derived, ...ofPaths, ...linesEvents(world, id, row, lastLines)],
@@ -71,7 +75,13 @@ export function isTiedByData(world: World, row: PlacementRow): boolean {
     template.volumes.filter(({ driver }) => isMirrored(driver)),
   );
   if (keepsRootDisk(world, row) && !template.volumes.some(isPortable)) return true;
-  return isTiedToNode(template) || onDrbd.some((volume) => !peersOf(volume.row).some((copy) => isCurrent(world, copy)));
+  const withData = template.volumes.filter((entry) => {
+    const volume = world.get(volumes, volumeIdOf(row.workload, row.slot, entry));
+    return volume === undefined || !isKnownEmpty(world, volume.row);
+  });
+  return (
+    isTiedToNode({ volumes: withData }) || onDrbd.some((volume) => !peersOf(volume.row).some((copy) => isCurrent(world, copy)))
+  );
 }
 
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
@@ -87,7 +97,7 @@ export function templateOf(world: World, row: PlacementRow) {
 }
 
 /** A volume whose first placement is refused does not tie the instance to that node. */
-function volumeEvents(world: World, row: PlacementRow, phase: Phase): readonly DomainEvent[] {
+function volumeEvents(world: World, row: PlacementRow, phase: Phase, contents: readonly VolumeContent[]): readonly DomainEvent[] {
   if (row.exclusive !== true) return [];
   const entries = (templateOf(world, row)?.volumes ?? []).filter((entry) => !isPlugged(entry));
   const mounted = volumesOf(world, row.workload, row.slot, entries);
@@ -97,11 +107,16 @@ function volumeEvents(world: World, row: PlacementRow, phase: Phase): readonly D
       .filter(({ id, index }) =>
         isApplicationVolume(world, id) ? isOnlyUnrefusedUser(world, id) : index === row.placed.index && !isStandalone(id),
       )
-      .map(({ id }) => VolumeReleased.of(id, {}));
+      .map((volume) => releaseEvent(volume, row));
   // A person may have given a new machine the disk of the old one.
   const found = mounted.filter((volume) => volume.row.lost !== undefined && volume.row.lost.index < row.placed.index);
-  return phase === "running" || phase === "succeeded" ? [...unused, ...found].map(({ id }) => VolumeUsed.of(id, {})) : [];
+  const used = phase === "running" || phase === "succeeded" ? [...unused, ...found].map(({ id }) => VolumeUsed.of(id, {})) : [];
+  return [...used, ...mounted.flatMap((volume) => contentEvents(world, row, volume, contents))];
 }
+
+/** The row of a renewed volume stays, because its former node finds there what to do with the earlier data. */
+const releaseEvent = ({ id, row }: Volume, { incarnation }: PlacementRow): DomainEvent =>
+  row.isWatched === true && row.leftovers.length > 0 ? VolumeFoundEmpty.of(id, { incarnation }) : VolumeReleased.of(id, {});
 
 /** A user that has failed may have written to the volume without ever being reported as running. */
 const isOnlyUnrefusedUser = (world: World, volume: string): boolean =>

@@ -113,6 +113,8 @@ export const PlacementPreloadOrdered = defineEvent({
   fields: { revision: Index, artifacts: Schema.Array(Digest), image: optional(ContainerImage) },
 });
 export const PlacementMoveRequested = defineEvent({ type: "PlacementMoveRequested", fields: {} });
+/** Its node is lost, and its instance goes on elsewhere with new volumes. So it is not exclusive any more. */
+export const PlacementVolumesLeft = defineEvent({ type: "PlacementVolumesLeft", level: levelFor("emptyVolumes"), fields: {} });
 /** It has finished, and its instance is to run again. */
 export const PlacementRetired = defineEvent({ type: "PlacementRetired", fields: {} });
 /** Its node was shut down or replaced, and holds no lease. `because`: an operator's statement that the host is off. */
@@ -183,6 +185,7 @@ export const placementEvents = [
   PlacementPreloadOrdered,
   PlacementMoveRequested,
   PlacementRetired,
+  PlacementVolumesLeft,
   PlacementAbandoned,
   PlacementFenced,
   PlacementForgotten,

@@ -49,6 +49,10 @@ export type DiskReport = typeof DiskReport.Type;
 export const VolumePaths = Schema.Struct({ volume: text(200), path: text(4_096), folder: text(4_096) });
 export type VolumePaths = typeof VolumePaths.Type;
 
+/** `isEmpty`: the volume holds only what its image has put there. */
+export const VolumeContent = Schema.Struct({ volume: text(200), isEmpty: Schema.Boolean });
+export type VolumeContent = typeof VolumeContent.Type;
+
 /** Oldest first. The node has masked the instance's secrets in them. */
 export const LastLines = listOf(text(lastLinesLimits.lineChars), lastLinesLimits.lines);
 

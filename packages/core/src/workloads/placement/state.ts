@@ -32,6 +32,8 @@ export interface PlacementRow extends Made {
   /** It has finished, and its instance is to run again. */
   readonly retired: boolean;
   readonly filesReleased?: true;
+  /** It may still run, but on data that is not its volumes' any more. Level 9. */
+  readonly hasLeftVolumes?: true;
   readonly migratedTo?: string;
   readonly migrationFault?: { readonly why: string; readonly failures: number; readonly index: number; readonly at: number };
   readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
@@ -233,6 +235,8 @@ export function evolvePlacement(
       return { ...row, admission: event.admission };
     case "PlacementMoveRequested":
       return { ...row, moving: true };
+    case "PlacementVolumesLeft":
+      return withVolumesLeft(row);
     case "PlacementRetired":
       return { ...row, retired: true };
     case "PlacementFilesReleased":
@@ -273,6 +277,8 @@ function withDiskOrder(row: PlacementRow, event: typeof PlacementDiskOrdered.Typ
   const level = levelWithDisks(row.level);
   return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
 }
+
+const withVolumesLeft = ({ exclusive: _exclusive, ...row }: PlacementRow): PlacementRow => ({ ...row, hasLeftVolumes: true });
 
 function withDiskReleased(row: PlacementRow, volume: string): PlacementRow {
   const { exclusive: _exclusive, exclusiveForDisks, ...shared } = row;

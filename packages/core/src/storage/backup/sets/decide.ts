@@ -68,8 +68,9 @@ export function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseMember
     if (members.length > setVolumesMax)
       return reject("too_large", `${name} has more than ${setVolumesMax} volumes`, "name one service at a time");
     if (members.length > 0) return rule(world, command, context, members);
-    const { leftOut } = listMembers(world, scope);
-    if (leftOut.length === 0) return reject("conflict", `${name} has no volume`, "see: aether volume list");
+    const { leftOut, unfilled } = listMembers(world, scope);
+    const lack = unfilled.some(({ isOfImage }) => isOfImage === true) ? "no volume with data" : "no volume";
+    if (leftOut.length === 0) return reject("conflict", `${name} has ${lack}`, "see: aether volume list");
     if (leftOut.some((volume) => isCovered(world, volume)))
       return reject(
         "conflict",

@@ -25,7 +25,7 @@ import {
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
-import { nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
+import { omitsEmptyMark, omitsEmptyVolume, nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
 import { whyAgentIsUnfit } from "../../../old-data/old-agent-work.ts";
 import { request } from "../request.ts";
 import { nameOfVolume } from "../../../workloads/names/resolve.ts";
@@ -41,9 +41,10 @@ export function requestBackups(
   task: JobTask = { kind: "backup" },
 ): readonly DomainEvent[] {
   const paused = members.filter(({ volume }) => resolveBackupPolicy(world, volume).method === "snapshot");
+  const omitsEmpty = omitsEmptyVolume(world, members);
   return members.map((member) => {
     const inStep = paused.length > 1 && paused.includes(member);
-    return requestJob(world, member, { id, inStep, ...nodeVolumesField(members, member) }, task, dueAt);
+    return requestJob(world, member, { id, inStep, ...nodeVolumesField(members, member, omitsEmpty) }, task, dueAt);
   });
 }
 
@@ -65,6 +66,10 @@ export function setLabelTerms(world: World, job: VolumeJob, node: string): Pick<
   const { set, task } = job.row;
   if (set?.nodeVolumes === undefined || task.kind !== "backup") return {};
   if (!supports(world, "wholeSetLabels") || !agentSupports(world, node, "wholeSetLabels")) return {};
+  if (set.nodeVolumes.includes(omitsEmptyMark)) {
+    const digests = jobsOfSet(world, job).map(({ row }) => digestOfVolume(row.volume));
+    return { setNodeVolumes: [omitsEmptyMark, ...digests].slice(0, setVolumesMax) };
+  }
   const ofNodes = jobsOfSet(world, job).filter(({ row }) => specOfVolume(world, row.volume)?.type === "daemon");
   return { setNodeVolumes: ofNodes.map(({ row }) => digestOfVolume(row.volume)) };
 }

@@ -7,6 +7,7 @@ import { services, type Service } from "../../../delivery/application/state.ts";
 import type { World } from "../../../kernel/world.ts";
 import { applicationOfSpec, isApplicationVolume } from "../../../workloads/placement/volume-users.ts";
 import type { Workload } from "../../../workloads/placement/instances.ts";
+import type { Template } from "../../../workloads/spec/spec.ts";
 import { isReader, slotOf, volumeIdOf } from "../../../workloads/spec/storage.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import { isRemoved } from "../../../workloads/workload/transitions.ts";
@@ -16,10 +17,11 @@ import { digestOfVolume } from "../../job/volume-digest.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { catalogOf, listIncompleteBackups } from "../state.ts";
-import { declarationOf, resolveBackupPolicy } from "../target.ts";
+import { hasNothingToBackUp, declarationOf, resolveBackupPolicy } from "../target.ts";
 import { remembersJobOfSet } from "./missed.ts";
 import { mayKeepWork } from "../../../workloads/placement/eligibility.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
+import { isImageVolume } from "../../../workloads/names/image-volume.ts";
 
 export interface Scope {
   readonly application: string;
@@ -35,11 +37,13 @@ export interface Member {
   readonly isOfJob?: true;
   /** It is one node's volume of a service with `per_node`. Nodes come and go, so a set that had no job for it is whole without it. */
   readonly isOfNode?: true;
+  /** It stands for an image's `VOLUME`, so a set has left it out if it was empty then. */
+  readonly isOfImage?: true;
 }
 
 export interface Membership {
   readonly members: readonly Member[];
-  /** The volumes of jobs that have not run in this cluster. No backup takes them, and a restore fills those that its set has. */
+  /** The volumes of jobs that have not run in this cluster, and the empty ones of images. No backup takes them, and a restore fills those that its set has. */
   readonly unfilled: readonly Member[];
   /** The volumes that no backup policy covers, those of `per_node` that cannot take part now, and the disks of machines. */
   readonly leftOut: readonly string[];
@@ -72,7 +76,8 @@ export function listMembers(world: World, scope: Scope, takesPart = isCovered): 
   const idsOfServices = new Set(ofServices.map(({ volume }) => volume));
   const all = [...ofServices, ...jobs.flatMap(volumesOfJob).filter(({ volume }) => !idsOfServices.has(volume))];
   const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
-  const isUnfilled = ({ volume, isOfJob }: Member): boolean => isOfJob === true && world.get(volumes, volume)?.row.used !== true;
+  const isUnfilled = ({ volume, isOfJob }: Member): boolean =>
+    (isOfJob === true && world.get(volumes, volume)?.row.used !== true) || hasNothingToBackUp(world, volume);
   // Neither a node that is away nor a large pool may leave the other services without a set. Schedules back such volumes up alone.
   const canJoin = ({ volume, isOfNode }: Member): boolean =>
     isOfNode !== true || (distinct.length <= setVolumesMax && isOnWorkingNode(world, volume));
@@ -94,21 +99,29 @@ function volumesOfRelease(world: World, service: Service, { id, row }: Workload)
     if (isReader(entry)) return [];
     const first = volumeIdOf(id, "0", entry);
     if (isApplicationVolume(world, first)) return [{ volume: first }];
+    const origin = originOf(entry);
     if (row.spec.type === "daemon")
       return world
         .by(volumes, "workload", id)
         .filter((each) => each.row.wanted === "kept" && each.id === volumeIdOf(id, slotOf(each.id), entry))
-        .map((each) => ({ volume: each.id, isOfNode: true }));
-    return Array.from({ length: owner.instances }, (_, slot) => ({ volume: volumeIdOf(id, String(slot), entry), owner }));
+        .map((each) => ({ volume: each.id, isOfNode: true, ...origin }));
+    return Array.from({ length: owner.instances }, (_, slot) => ({
+      volume: volumeIdOf(id, String(slot), entry),
+      owner,
+      ...origin,
+    }));
   });
 }
 
 function volumesOfJob({ id, row }: Workload): readonly Member[] {
   if (isRemoved(row.wanted)) return [];
   return row.spec.template.volumes.flatMap((entry) =>
-    isReader(entry) ? [] : { volume: volumeIdOf(id, "0", entry), isOfJob: true },
+    isReader(entry) ? [] : { volume: volumeIdOf(id, "0", entry), isOfJob: true, ...originOf(entry) },
   );
 }
+
+const originOf = (entry: Template["volumes"][number]): Pick<Member, "isOfImage"> =>
+  isImageVolume(entry) ? { isOfImage: true } : {};
 
 function isOnWorkingNode(world: World, volume: string): boolean {
   const node = slotOf(volume);
@@ -142,13 +155,31 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
  * So a part that was never made is named by its neighbours, also within one service, and no label grows with the number of nodes.
  * A count would not do: it cannot tell a failed upload from a node that has replaced another since.
  */
-export function nodeVolumesField(members: readonly Member[], part: Member): Pick<SetLabel, "nodeVolumes"> {
-  const ofNodes = members.filter(({ isOfNode }) => isOfNode === true).map(({ volume }) => volume);
-  const others = ofNodes.filter((volume) => volume !== part.volume);
-  const centredStart = ofNodes.indexOf(part.volume) - labelVolumesMax / 2;
-  const start = Math.max(0, Math.min(centredStart, others.length - labelVolumesMax));
-  const nodeVolumes = others.slice(start, start + labelVolumesMax).map(digestOfVolume);
+export function nodeVolumesField(members: readonly Member[], part: Member, omitsEmpty: boolean): Pick<SetLabel, "nodeVolumes"> {
+  const marks = omitsEmpty ? [omitsEmptyMark] : [];
+  const room = labelVolumesMax - marks.length;
+  const named = members.filter((member) => mayBeOmitted(member, omitsEmpty)).map(({ volume }) => volume);
+  const others = named.filter((volume) => volume !== part.volume);
+  const centredStart = named.indexOf(part.volume) - labelVolumesMax / 2;
+  const start = Math.max(0, Math.min(centredStart, others.length - room));
+  const nodeVolumes = [...marks, ...others.slice(start, start + room).map(digestOfVolume)];
   return nodeVolumes.length === 0 ? {} : { nodeVolumes };
+}
+
+/**
+ * Among the digests of a label: the set has left out an empty volume, and names the volumes of images that it has, as it does those of nodes.
+ * Any other set is whole only with all volumes of images.
+ */
+export const omitsEmptyMark = "00000000";
+
+const mayBeOmitted = ({ isOfNode, isOfImage }: Member, omitsEmpty: boolean): boolean =>
+  isOfNode === true || (isOfImage === true && omitsEmpty);
+
+/** Whether a set that is taken now, with these members, leaves out an empty volume of their application. */
+export function omitsEmptyVolume(world: World, [first]: readonly Member[]): boolean {
+  const application = first && scopeOfVolume(world, first.volume)?.application;
+  if (application === undefined) return false;
+  return listSnapshotMembers(world, { application }).unfilled.some(({ volume }) => hasNothingToBackUp(world, volume));
 }
 
 /** Oldest first. A set is whole also without the `unfilled` volumes. */
@@ -167,7 +198,7 @@ export function listKnownSets(world: World, membership: Membership): readonly Kn
 
 /** The members whose data the restore of this set replaces. An unknown set is refused later, by its name. */
 export const listReplacedBy = (known: KnownSet<unknown> | undefined, members: readonly Member[]): readonly Member[] =>
-  members.filter(({ volume, isOfNode }) => isOfNode !== true || known === undefined || known.backups.has(volume));
+  members.filter((member) => !mayBeOmitted(member, true) || known === undefined || known.backups.has(member.volume));
 
 /** `listParts` gives a volume's backups, or its snapshots. `hadJob` knows of jobs for a node's volume that no label names. */
 export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
@@ -195,10 +226,14 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
         Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
       const absentParts = absentPartsBySet.get(id) ?? [];
       const asked = new Set([...parts, ...absentParts].flatMap(({ nodeVolumes = [] }) => nodeVolumes));
-      const wasAsked = ({ volume, isOfNode }: Member): boolean =>
-        isOfNode !== true || asked.has(digestOfVolume(volume)) || hadJob(volume, id);
+      const wasAsked = (member: Member): boolean =>
+        !mayBeOmitted(member, asked.has(omitsEmptyMark)) || asked.has(digestOfVolume(member.volume)) || hadJob(member.volume, id);
       const hasPart = ({ volume }: Member): boolean => backups.has(volume) || absentParts.some((part) => part.volume === volume);
-      const missing = [...members, ...absent]
+      // A volume that is empty now may have had data then, as in a cluster that was made anew.
+      const emptyNow = unfilled.filter(
+        ({ isOfImage, isOfJob, isOfNode }) => isOfImage === true && (isOfJob ?? isOfNode) !== true,
+      );
+      const missing = [...members, ...absent, ...emptyNow]
         .filter((member) => !hasPart(member) && wasAsked(member) && !isAddedSince(member))
         .map(({ volume }) => volume);
       return { id, at: Math.min(...parts.map(({ backup }) => backup.at)), backups, missing, resized };

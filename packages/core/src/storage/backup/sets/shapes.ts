@@ -38,7 +38,7 @@ export const SetsShown = named(
   Schema.Struct({
     /** Those that a backup takes, each with what a restore would replace. */
     volumes: PlannedVolumes,
-    /** The volumes of jobs that have not run in this cluster. A restore fills those that its backup is known to have. */
+    /** The volumes of jobs that have not run here, and the empty ones of images. A restore fills those that its backup is known to have. */
     unfilled: Schema.optionalKey(Schema.Array(Text)),
     /** The volumes that no backup policy covers, and the disks of machines. */
     leftOut: Schema.Array(Text),

@@ -8,6 +8,7 @@ import { RevertApplication, SnapshotApplication } from "./commands.ts";
 import { captureRefusal, nameOf, requestRestores, resizedRefusal, restoreRefusal, scopeOf, withMembers } from "./decide.ts";
 import { explainUnfit, requestJob, setIdOf } from "./jobs.ts";
 import {
+  omitsEmptyVolume,
   assembleSets,
   listReplacedBy,
   listSnapshotMembers,
@@ -60,7 +61,7 @@ export function decideSnapshot(
   if (refusal !== null) return refusal;
   const id = setIdOf(context.bits);
   const events = members.map((member) => {
-    const label = { id, inStep: true, ...nodeVolumesField(members, member) };
+    const label = { id, inStep: true, ...nodeVolumesField(members, member, omitsEmptyVolume(world, members)) };
     return requestJob(world, member, label, task, null);
   });
   return { events, answer: { id, jobs: events.map((event) => event.id) } };

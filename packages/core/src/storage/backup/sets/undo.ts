@@ -18,12 +18,12 @@ export function findUndo(world: World, members: readonly Member[]): SetsShown["u
 /** The volumes that must go back together. */
 export function listUndoMembers(world: World, members: readonly Member[], restore: string): readonly Member[] {
   const mayHaveLeftOut = members.some(({ volume }) => isOfRestoreToTime(world, `${volume}.${restore}`));
-  return members.filter(({ volume, isOfJob, isOfNode }) => {
+  return members.filter(({ volume, isOfJob, isOfNode, isOfImage }) => {
     if (canUndo(world, volume, restore)) return true;
     // A job's volume may have got its first data from the restore, or after it.
     if (isOfJob === true) return false;
-    // Only the restore of a snapshot changes a volume without backups, and a backup may lack the volume of a node.
-    const isInEachRestore = isCovered(world, volume) && isOfNode !== true && !mayHaveLeftOut;
+    // Only the restore of a snapshot changes a volume without backups, and a backup may lack the volume of a node or an image.
+    const isInEachRestore = isCovered(world, volume) && (isOfNode ?? isOfImage) !== true && !mayHaveLeftOut;
     return isInEachRestore || world.get(volumeJobs, `${volume}.${restore}`) !== undefined;
   });
 }

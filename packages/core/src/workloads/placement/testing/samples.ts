@@ -49,6 +49,7 @@ export const samples = [
   events.PlacementAdmitted.of(id, {
     admission: { slots: [0, 1, 2], isFounder: false, hook: { kind: "join", slot: 2, orderedAt: 1_795_261_500_000 } },
   }),
+  events.PlacementVolumesLeft.of(id, {}),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
   events.PlacementStopRequested.of(id, {}),

@@ -13,11 +13,12 @@ import { namesIn } from "@aether/system/internal/read-or-empty";
  * that fills it, until its commit. `made`: the epoch for which it was made. `seed` and `trial`: see drbd/kernel-device.ts.
  * `times`: "trusted" while a backup may skip the files whose times have not changed (backup/mapped-files.ts).
  * `owner`: UID:GID, as the workload's file had it at the last start. `copy-of`: the volumes whose paths its restored data may hold.
- * `user`: UID:GID of the process that has got the files of its predecessors.
+ * `user`: UID:GID of the process that has got the files of its predecessors. `image-files`: see volumes/image-files.ts.
  */
 type Key =
   | "owner"
   | "user"
+  | "image-files"
   | "copy-of"
   | "tenant"
   | "application"

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from "node:util";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
 import { needsReplicator, type CopyOrder, type Holders, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
-import { volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
+import { isDefaultStorage, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { AgentPorts, View } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
@@ -44,6 +44,7 @@ import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import type { VolumeFaults } from "../volumes/faults.ts";
 import { FolderDriver, volumeFolder } from "../drivers/folder.ts";
 import { isImage, isMirrored, isInNodeFolder, isOnCloudDisk, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { deleteIfOnlyImageFiles } from "../volumes/image-files.ts";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -250,6 +251,7 @@ export class Replicator {
       // An image's unused VOLUME must not ask for an operator after each failover. The call fails for a folder with anything in it.
       if (promoted !== null && !holders.hasStandby && isPlainFolder(storage.driver))
         await rmdir(mirror.place).catch(() => undefined);
+      if (!isReplica && isDefaultStorage(storage)) await deleteIfOnlyImageFiles(disks, id, mirror.place);
       const setAside = () => setAsideWithOwner(mirror);
       if (await arrangeFormerData({ node, id, holders, notes: notesOf(mirror), disks, setAside })) former = [mirror.place];
       await notesOf(mirror).set("began", null);

@@ -182,7 +182,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   } else await claimEpoch(place, epoch, files);
   const note = async (): Promise<void> => {
     if (!hasData) await notes.set("began", "empty");
-    if (!hasData) for (const key of ["copy-of", "standby-data"] as const) await notes.set(key, null);
+    if (!hasData) for (const key of ["copy-of", "standby-data", "image-files"] as const) await notes.set(key, null);
     if (!hasData || entry.owner === undefined) await notes.set("owner", null);
     if (!hasData) await notes.set("made", epochText(epoch));
     if (assignment.arrival !== undefined && epoch.index === assignment.index && !isShared(entry.driver)) {
@@ -190,6 +190,8 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
       await notePromotion(sources.dataDir, id, epoch);
       await notes.set("incoming", null);
     }
+    // A recovery may lose the renewal of an empty volume, too.
+    if (!hasData && order?.holders?.promoted != null) await notePromotion(sources.dataDir, id, order.holders.promoted);
     await notes.set("tenant", tenant ?? "");
     await notes.set("application", application);
     if (entry.location !== undefined && !isShared(entry.driver)) await notes.set("node", sources.node);

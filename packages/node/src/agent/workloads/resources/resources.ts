@@ -31,6 +31,7 @@ import { fileWithSecrets, withSecrets, type SecretOf } from "./secrets.ts";
 import type { TaskSecrets } from "./task-secrets.ts";
 import type { TaskStore } from "./task-store.ts";
 import { attachVolumes, deleteVolume, discardNewVolumes, type VolumeSources } from "../../storage/volumes/volumes.ts";
+import { listWatchedVolumes } from "../../storage/volumes/image-files.ts";
 
 interface Sources
   extends VolumeSources, Pick<LoadSources, "fetchSecrets" | "lackOf" | "checkRelease">, Pick<WorkPorts, "linksOf"> {
@@ -124,6 +125,7 @@ export class Resources {
   }
 
   pathsOf = listVolumePaths;
+  listWatchedVolumes = (task: Task) => listWatchedVolumes(this.#sources.view(), task);
 
   loadAhead = (id: string, order: LoadOrder, signal: AbortSignal): Promise<void> => loadAhead(this.#sources, id, order, signal);
   awaitedService = (task: Task): string | undefined => this.#sources.names.awaitedBy(task);

@@ -1,6 +1,6 @@
 /** What the supervisor keeps, and what it needs of its machine. The process and the simulator differ only in these. */
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";
+import type { PlacementReport, VolumeContent, VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
@@ -48,6 +48,8 @@ export interface TaskRecord {
   readonly owesSignal?: boolean;
   /** Of a machine: the sum of its volumes' sizes, once QEMU is known to have them. */
   readonly disksGrownTo?: number;
+  /** What is known of its watched volumes. */
+  readonly volumeContents?: readonly VolumeContent[];
   /** How its log ended at its latest failure. */
   readonly lastLines?: readonly string[];
 }
@@ -127,6 +129,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     loadAhead?(id: string, order: LoadOrder, signal: AbortSignal): Promise<void>;
     /** Where a process sees the volumes that it writes to. */
     pathsOf?(task: Task): readonly VolumePaths[];
+    /** The task's volumes whose orders have `isWatched`. A check never rejects. */
+    listWatchedVolumes?(task: Task): readonly { readonly volume: string; readonly holdsOnlyImageFiles: () => Promise<boolean> }[];
     /** A service that the task uses, while its start should wait for a healthy instance of that. */
     awaitedService?(task: Task): string | undefined;
     /** What the volumes of a task with `[peers]` hold. */

@@ -128,6 +128,7 @@ export class Supervisor implements Work {
         states[placementsInView.key(id)] = {
           ...report,
           ...this.#unrecordedPaths(record),
+          ...this.#volumeContents(record),
           ...this.#lastLines(record),
           ...this.#ownFiles(record),
           ...reportLink(record.task),
@@ -163,6 +164,11 @@ export class Supervisor implements Work {
     const all = task === null ? paths : (this.#ports.resources.pathsOf?.(task) ?? []);
     const asked = all.filter(({ volume }) => this.#volumes.get(volume)?.processPaths === null);
     return asked.length === 0 ? {} : { paths: asked };
+  }
+
+  #volumeContents({ volumeContents = [] }: TaskRecord): Pick<TaskRecord, "volumeContents"> {
+    const asked = volumeContents.filter(({ volume }) => this.#volumes.get(volume)?.isWatched === true);
+    return asked.length === 0 ? {} : { volumeContents: asked };
   }
 
   #lastLines({ lastLines = [] }: TaskRecord): { readonly lastLines?: readonly string[] } {

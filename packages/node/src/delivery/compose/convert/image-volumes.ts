@@ -3,24 +3,18 @@
  * No change of the image may take data away:
  * - a volume stays mounted when a later image does not declare it, or cannot be read;
  * - a `VOLUME` inside another volume shows that volume's folder, whose files a new volume would hide.
- *
- * A client of a database leaves the server's `VOLUME` empty, and a volume would tie it to a node for nothing. It gets an empty folder that
- * is read-only, so that a write fails and is not lost.
  */
 import { posix } from "node:path";
 import { toName } from "@aether/core/internal/workloads/names/to-name";
+import { imageVolumeName } from "@aether/core/internal/workloads/names/image-volume";
 import { child, entriesOf, isTrue, itemsOf, textAt, type Node } from "../read/tree.ts";
 import { overridesOf, type Conversion, type Table } from "./conversion.ts";
 import type { Shown } from "./files.ts";
 import { imageOf } from "./image-settings.ts";
-import { isDatabaseClient, recogniseImage } from "./known-images.ts";
-import { readMentions } from "./mentions.ts";
+import { recogniseImage } from "./known-images.ts";
 import { defaultSize, findPresentSize, type Destination } from "./stored-volumes.ts";
 
 const normalise = (path: unknown): string => posix.resolve("/", String(path));
-
-/** The prefix keeps it apart from the file's own volumes, and tells a later deployment where it came from. */
-export const imageVolumeName = (path: string): string => toName(`image ${path}`, "volume");
 
 /** `shown` has all that the file mounts, and gets the further entries. */
 export function addImageVolumes(c: Conversion, service: Node, serviceName: string, shown: Shown, destination: Destination): void {
@@ -49,18 +43,6 @@ export function addImageVolumes(c: Conversion, service: Node, serviceName: strin
       continue;
     }
     const name = present?.name ?? imageVolumeName(path);
-    const hasData =
-      present !== undefined || destination.volumes.some((each) => each.name === name && each.own?.service === serviceName);
-    if (!hasData && staysEmpty(c, service, path, taken)) {
-      shown.tmpfs.push({ path, size: "1MiB", read_only: true });
-      c.note(
-        "assumed",
-        service.place,
-        `${serviceName} is a client, so ${path} is empty and read-only`,
-        "to write there, mount a volume",
-      );
-      continue;
-    }
     const size = findPresentSize(destination, serviceName, name) ?? (isTenant === true ? defaultSize : undefined);
     shown.volumes.push({ name, path, size, fill: "image" });
     const why = declared.includes(path) ? `the image of ${serviceName} has` : `an earlier image of ${serviceName} had`;
@@ -71,13 +53,6 @@ export function addImageVolumes(c: Conversion, service: Node, serviceName: strin
       "if an update may empty it, set x-aether: {require_volumes: false}",
     );
   }
-}
-
-/** An engine could not mount anything below a read-only folder. */
-function staysEmpty(c: Conversion, service: Node, path: string, mountedPaths: ReadonlySet<string>): boolean {
-  const mentions = readMentions(c, service);
-  const isUsed = mentions.includes(path) || [...mountedPaths].some((each) => each.startsWith(`${path}/`));
-  return !isUsed && isDatabaseClient(service, mentions);
 }
 
 /** With PGDATA, the data of PostgreSQL is in the service's own volume. */

@@ -32,19 +32,3 @@ export function recogniseImage(service: Node | undefined): KnownImage | undefine
   const dataPath = name === "postgres" && Number.parseInt(tag) < 18 ? `${path}/data` : path;
   return port === undefined ? undefined : { port, dataPath: isOfficial ? dataPath : undefined };
 }
-
-const databaseImage = /(?:^|\/)(?:postgres|postgis|pgvector|mysql|mariadb|redis|valkey)(?:[:@][^/]*)?$/;
-const clientProgram =
-  /\b(?:psql|pgbench|pg_(?:dump|dumpall|restore|isready)|mysql(?:dump|admin| +-)|mariadb(?:-dump| +-)|(?:redis|valkey)-cli)/;
-/** A script may start the server, or prepare its data, beside a client. */
-const signOfServer =
-  /docker-entrypoint|PGDATA|initdb|pg_ctl|pg_basebackup|(?:^|exec|[;&|"'])\s*postgres(?: +-|\s*$)|gosu|mysqld\b|mysqld_|mariadbd|-(?:server|sentinel)/m;
-
-/** Whether a service has a database's image only for its clients, as one that makes dumps does. `mentions`: see `readMentions`. */
-export const isDatabaseClient = (service: Node, mentions: string): boolean =>
-  databaseImage.test(textAt(service, "image") ?? "") &&
-  child(service, "build") === undefined &&
-  (child(service, "command") ?? child(service, "entrypoint")) !== undefined &&
-  recogniseImage(service) === undefined &&
-  clientProgram.test(mentions) &&
-  !signOfServer.test(mentions);

@@ -27,7 +27,7 @@ import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./c
 import { convertGrants, showFile, showFolder, showNothing, type Shown } from "./files.ts";
 import { recogniseImage } from "./known-images.ts";
 import { defaultSize, findOrigin, findPresentSize, type Destination, type Origin } from "./stored-volumes.ts";
-import { imageVolumeName } from "./image-volumes.ts";
+import { imageVolumeName } from "@aether/core/internal/workloads/names/image-volume";
 import { bindNodePath } from "./node-paths.ts";
 import { isPooled } from "@aether/core/internal/workloads/spec/drivers";
 

@@ -8,7 +8,7 @@ import { generationId } from "@aether/core/internal/cluster/generation/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, Identity } from "@aether/core/internal/kernel/event";
-import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { PlacementReport, VolumeContent } from "@aether/core/internal/workloads/placement/report";
 import { placements, type Placement } from "@aether/core/internal/workloads/placement/state";
 import { registry } from "@aether/core/internal/registry";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
@@ -74,6 +74,9 @@ export class Market {
   stopsTo: "stopping" | "stopped" = "stopped";
   /** Laid over the receipts of a placement that is told to run. */
   reportOf: (placement: Placement) => Partial<PlacementReport> = () => ({});
+  /** What the receipts of a placement say of its watched volumes. */
+  contentsOf: (placement: Placement) => readonly VolumeContent[] = () => [];
+  readonly #sentContents = new Map<string, readonly VolumeContent[]>();
   /** Nodes say what they keep outside volumes, as agents do from feature level 9 on. */
   reportsOwnFiles = false;
   /** Nodes load the inputs of a successor when they are told. */
@@ -232,7 +235,11 @@ export class Market {
     const placement = this.world.get(placements, id);
     if (placement?.row.ended !== null || this.box(placement.row.node).silent) return;
     const state = this.#stateOf(placement);
-    if (!isSameJson(state, placement.row.report?.state ?? null)) this.receipt(placement.row.node, "ReportPlacement", id, state);
+    const volumeContents = this.contentsOf(placement);
+    const isKnown = isSameJson([state, volumeContents], [placement.row.report?.state ?? null, this.#sentContents.get(id) ?? []]);
+    if (isKnown) return;
+    this.#sentContents.set(id, volumeContents);
+    this.receipt(placement.row.node, "ReportPlacement", id, { ...state, ...(volumeContents.length > 0 && { volumeContents }) });
   }
 
   #load(id: string): void {

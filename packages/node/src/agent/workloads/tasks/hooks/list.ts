@@ -5,6 +5,7 @@ import { BeforeStopHook } from "./before-stop.ts";
 import { CloudDisksHook } from "./cloud-disks.ts";
 import { DatabaseLogHook } from "./database-log.ts";
 import { DrainHook } from "./drain.ts";
+import { EmptyVolumesHook } from "./empty-volumes.ts";
 import type { TaskHook } from "./hook.ts";
 import { LastLinesHook } from "./last-lines.ts";
 import { MigrationHook } from "./migration.ts";
@@ -18,6 +19,7 @@ import { WordingHook } from "./wording.ts";
 
 /**
  * Hooks are asked in this order:
+ * - the empty volumes first, since that hook has no step, and must be asked even while another has one;
  * - migration before disks, so that a machine which has ended while it is being sent keeps its disks until the migration is over;
  * - cloud disks before the peers, which read the volumes;
  * - disks, the running machine and the shared network before secrets, whose step is chosen again and again while their source is away;
@@ -30,6 +32,7 @@ import { WordingHook } from "./wording.ts";
  * - the copy of a database's log last, so that it has the writes that were made during the drain.
  */
 export const createHooks = (context: TaskContext): readonly TaskHook[] => [
+  new EmptyVolumesHook(context),
   new MigrationHook(context),
   new AttachedDisksHook(context),
   new CloudDisksHook(context),

@@ -29,6 +29,8 @@ export class Node {
   readiness = works;
   launch = works;
   awaitedService: string | undefined;
+  /** The watched volumes, and whether each holds only its image's files. */
+  readonly watched = new Map<string, boolean>();
   isPaused = false;
   onChange = (): void => undefined;
   prepare: Runtime["prepare"] = works;
@@ -119,6 +121,11 @@ export class Node {
           volumes: {},
         }),
         awaitedService: () => this.awaitedService,
+        listWatchedVolumes: () =>
+          Array.from(this.watched.keys(), (volume) => ({
+            volume,
+            holdsOnlyImageFiles: async () => this.watched.get(volume) === true,
+          })),
         renew: async (task) => task,
         inputsOf: async () => noInputs,
         release: works,

@@ -12,6 +12,7 @@ import { listBinds } from "../binds.ts";
 import { taskOptions } from "../podman.ts";
 import { withFilledVolumes } from "./fill.ts";
 import type { Image } from "./image-files.ts";
+import { holdsOnlyImageFiles } from "../../../../storage/volumes/image-files.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -25,7 +26,7 @@ function userOf(volume: string, entry: Partial<Entry>, template: Partial<Templat
   const volumes = [{ name: "data", path: "/data", sizeBytes: 1, driver: "folder", ...entry } as const];
   const task = taskOf(
     { kind: "container", volumes, ...template },
-    { volumes: { data: { type: "folder", path: volume } }, artifacts },
+    { volumes: { [entry.name ?? "data"]: { type: "folder", path: volume } }, artifacts },
   );
   onTestFinished(() => rmSync(dataDirOf(task), { recursive: true }));
   return task;
@@ -161,6 +162,14 @@ describe.skipIf(!hasSmallEngines() || !existsSync("/bin/busybox"))("with real en
     expect(await filled("/none", prepared)).toEqual([false, [". 33:34 755"]]);
     for (const path of ["/plain", "/none", "/bin/sh"]) expect(await filled(path)).toEqual([true, [". 0:0 755"]]);
     expect(engines.run(engine, "ps", "--all", "--quiet") + engines.run(engine, "volume", "ls", "--quiet")).toBe("");
+  });
+
+  it("the volume of an image's VOLUME counts as empty from its fill until a container writes", async () => {
+    const volume = newVolume();
+    await start(userOf(volume, { name: "image-data", fill: "image" }), imageOf("podman"));
+    expect([contentOf(volume), await holdsOnlyImageFiles(volume)]).toEqual(["./sub/index:page", true]);
+    sh(volume, "echo own >sub/new");
+    expect(await holdsOnlyImageFiles(volume)).toBe(false);
   });
 
   it("a read-only tmpfs hides the image's files and refuses writes, but not to a volume below it", () => {

@@ -11,6 +11,8 @@ import { withImageFolder, type Image } from "./image-files.ts";
 import { canSetOwners } from "./open-folder.ts";
 import { withParts } from "./parts.ts";
 import { readManifest, stageSeed, updateFiles, writeManifest } from "./seed.ts";
+import { noteImageFiles } from "../../../../storage/volumes/image-files.ts";
+import { isImageVolume } from "@aether/core/internal/workloads/names/image-volume";
 
 type Entry = Task["template"]["volumes"][number];
 
@@ -75,7 +77,11 @@ async function fill(filling: Filling, image: Image): Promise<boolean | undefined
   const isEmpty = (await find("!", "-name", draft, "-printf", "x", "-quit")) === "";
   if (entry.seed !== undefined) return fillFromSeed(filling, entry.seed, isEmpty);
   if (!isEmpty) return false;
-  return entry.fill === undefined ? true : fillFromImage(filling, image);
+  if (entry.fill === undefined) return true;
+  const isGiven = await fillFromImage(filling, image);
+  // Without the note the files count as data, so a failure need not stop the start.
+  if (isImageVolume(entry)) await failureMessage(noteImageFiles(volume));
+  return isGiven;
 }
 
 /** A folder that the image has prepared for a user keeps that owner. Docker would leave any other to root, also if the container is not root. */

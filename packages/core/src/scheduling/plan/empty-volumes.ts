@@ -1,0 +1,31 @@
+/** When the empty volumes of an image's `VOLUME`s (workloads/placement/volume-watch.ts) let an instance go to another node. */
+import type { World } from "../../kernel/world.ts";
+import { allCopyHolders, openMoveOf } from "../../migration/volume/state.ts";
+import { isKnownEmpty, volumes, type Volume } from "../../storage/volume/state.ts";
+import { templateOf } from "../../workloads/placement/decide.ts";
+import { isExclusive } from "../../workloads/placement/instances.ts";
+import type { PlacementRow } from "../../workloads/placement/state.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { volumeIdOf } from "../../workloads/spec/storage.ts";
+
+/** A migration deletes its copies by the volume's id, and would take a new volume on their node for one. */
+export const mayLeaveBehind = (world: World, { id, row }: Volume): boolean =>
+  isKnownEmpty(world, row) && openMoveOf(world, id) === undefined && allCopyHolders(world, id).length === 0;
+
+/** Whether the placement is exclusive only for volumes that it may leave behind. If its node is lost, it is replaced without a fence. */
+export function hasOnlyEmptyVolumes(world: World, spec: WorkloadSpec, row: PlacementRow): boolean {
+  const template = templateOf(world, row);
+  if (template === undefined || template.volumes.length === 0 || row.workloadType !== "service") return false;
+  if (row.singleton === true || isExclusiveWithoutVolumes(spec) || isExclusiveWithoutVolumes({ ...spec, template })) return false;
+  // Only the renewal of a volume makes the placement give it up, so the next placement must have them all.
+  const idsOf = (entries: typeof template.volumes) => new Set(entries.map((entry) => volumeIdOf(row.workload, row.slot, entry)));
+  const ids = idsOf(template.volumes);
+  if (!ids.isSubsetOf(idsOf(spec.template.volumes))) return false;
+  return ids.values().every((id) => {
+    const volume = world.get(volumes, id);
+    return volume !== undefined && mayLeaveBehind(world, volume);
+  });
+}
+
+export const isExclusiveWithoutVolumes = (spec: WorkloadSpec): boolean =>
+  isExclusive({ ...spec, template: { ...spec.template, volumes: [] } });
