@@ -144,8 +144,9 @@ export const volumesOf = (
 ): readonly Stored<VolumeRow>[] => named.flatMap((entry) => world.get(volumes, volumeIdOf(workload, slot, entry)) ?? []);
 
 /**
- * Whether it stands for an image's `VOLUME`, and holds only the image's files (workloads/placement/volume-watch.ts). The rules of placements, backups, alerts and
- * stakes pass such a volume over. A recovery may have lost the news of its first data, so a finding from before one is void.
+ * Whether it stands for an image's `VOLUME`, and holds only the image's files (workloads/placement/volume-watch.ts). The rules of
+ * placements, backups, alerts and stakes pass such a volume over.
+ * A recovery may have lost the news of its first data, so a finding from before one is void.
  */
 export function isKnownEmpty(world: World, row: VolumeRow): boolean {
   if (row.empty === undefined || row.wanted !== "kept" || isInherited(world, row.empty.index)) return false;

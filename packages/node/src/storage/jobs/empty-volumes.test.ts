@@ -277,7 +277,7 @@ describe("backups", () => {
   it("of the cluster ask a rebuild for no data, and give a recovery the row as it was", async () => {
     const { row } = (await Works.deploy()).world.get(volumes, id)!;
     expect(volumeBackup.wanted(row)).toMatchObject({ used: false });
-    expect(volumeBackup.row(volumeBackup.wanted(row), volumeBackup.observed(row))).toEqual(row);
+    expect(volumeBackup.row(volumeBackup.wanted(row), volumeBackup.observed?.(row))).toEqual(row);
   });
 
   it("that have it are restored into it", async () => {

@@ -43,7 +43,10 @@ export interface Member {
 
 export interface Membership {
   readonly members: readonly Member[];
-  /** The volumes of jobs that have not run in this cluster, and the empty ones of images. No backup takes them, and a restore fills those that its set has. */
+  /**
+   * The volumes of jobs that have not run in this cluster, and the empty ones of images. No backup takes them, and a restore fills those
+   * that its set has.
+   */
   readonly unfilled: readonly Member[];
   /** The volumes that no backup policy covers, those of `per_node` that cannot take part now, and the disks of machines. */
   readonly leftOut: readonly string[];
