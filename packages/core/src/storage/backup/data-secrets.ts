@@ -120,8 +120,12 @@ function listAwaitedVolumes(world: World, job: VolumeJobRow, path: string): read
   const application = scopeOfVolume(world, job.volume)?.application;
   if (application === undefined) return others;
   const { members, leftOut } = listMembers(world, { application });
-  // A backup may lack the volume of one node, which must not keep a restored database from its password.
-  const required = members.filter(({ isOfNode }) => isOfNode !== true);
+  const isOmitted = (volume: string): boolean =>
+    job.set !== undefined && world.get(volumeJobs, `${volume}.${job.set.id}`) === undefined;
+  // A backup may lack the volume of one node, or of an image. That must not keep a restored database from its password.
+  const required = members.filter(
+    ({ volume, isOfNode, isOfImage }) => isOfNode !== true && !(isOfImage === true && isOmitted(volume)),
+  );
   const awaited = new Set([...required.map(({ volume }) => volume), ...(isCovered(world, job.volume) ? [] : leftOut)]);
   const applicationOf = (id: string) => scopeOfVolume(world, id)?.application ?? world.get(volumes, id)?.row.keptFor;
   return others.filter((id) => awaited.has(id) || applicationOf(id) !== application);

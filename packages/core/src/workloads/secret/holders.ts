@@ -16,7 +16,7 @@
 import { services } from "../../delivery/application/state.ts";
 import type { World, Stored } from "../../kernel/world.ts";
 import { catalogs } from "../../storage/backup/state.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { hasData, volumes } from "../../storage/volume/state.ts";
 import { volumesOfWorkload, applicationOfSpec, mountingWorkloads, workloadsOfVolume } from "../placement/volume-users.ts";
 import { storeFor } from "../secret-store/state.ts";
 import { repositorySecretsOf } from "../spec/backup.ts";
@@ -167,6 +167,6 @@ const uses = (client: Workload, server: Workload): boolean =>
 
 function listVolumesWithData(world: World, { id: name, row: { spec } }: Workload): readonly string[] {
   const all = [...volumesOfWorkload(world, name), ...world.by(volumes, "user", name)];
-  const withData = all.filter(({ row }) => row.used && row.wanted === "kept").map(({ id }) => id);
+  const withData = all.filter(({ row }) => hasData(world, row)).map(({ id }) => id);
   return withData.filter((id) => entryFor(name, spec.template.volumes, id) !== undefined);
 }
