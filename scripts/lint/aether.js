@@ -275,6 +275,7 @@ const sharedFunctions = [
   [/\brename(Sync)?\(`[^`]*\.(new|tmp)`/g, "writeAtomically", ["store/src/file-folder.ts"]],
   [/\.replaceAll\("'", `'/g, "quoted", ["kernel/text/shell-quote.ts"]],
   [/\.call</g, "clientOf", []],
+  [/\breaddir(Sync)?\(.*recursive: true, withFileTypes/g, "listTree", []],
   // The simulator's checker writes the views that it expects by itself.
   [/\bthings\[["`]/g, "the noun's viewKey", ["profiles/cluster/agents/views.ts"]],
   // socat prints bytes, and stty has no deadline.

@@ -1,5 +1,4 @@
 /** Other roles' bundles, as the files of a depot's folder. Blobs that they share with each other, or with this role, are stored once. */
-import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { depotLimits } from "@aether/core/internal/bundles/catalogue/names";
 import { listBlobs } from "@aether/core/internal/bundles/format/role-index";
@@ -7,6 +6,7 @@ import type { DepotSettings } from "@aether/core/internal/bundles/components/dep
 import { openBundle } from "@aether/node/internal/host/role-bundle/open";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
 import { writeToFolder } from "@aether/node/internal/host/role-bundle/write";
+import { listTree } from "@aether/system/internal/list-tree";
 import { usage } from "../../base/terminal/failure.ts";
 import type { GatherContext, Gatherer } from "./gatherer.ts";
 
@@ -21,7 +21,7 @@ export const gatherDepot: Gatherer = async ({ depot }, context): Promise<DepotSe
       }),
     );
   }
-  for (const entry of await readdir(context.scratch, { recursive: true, withFileTypes: true })) {
+  for (const entry of await listTree(context.scratch)) {
     const path = join(entry.parentPath, entry.name);
     if (entry.isFile()) await context.addFile(relative(context.scratch, path), { path });
   }

@@ -1,8 +1,9 @@
 /** `aether init`: writes the files of a template. The default one runs on any node, because agents offer their own Node.js. */
-import { lstat, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { lstat, mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { isName } from "@aether/core/internal/workloads/spec/keys/values";
+import { listTree } from "@aether/system/internal/list-tree";
 import { packageRoot } from "../../base/bundle/package-root.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -45,7 +46,7 @@ export const run: Run = async (call, shell) => {
 /** The template's texts by their paths, the blueprint first, for an application called `name`. */
 async function readTemplate(template: string, name: string): Promise<ReadonlyMap<string, string>> {
   const top = join(packageRoot, "templates", template);
-  const entries = await readdir(top, { recursive: true, withFileTypes: true });
+  const entries = await listTree(top);
   const paths = entries.filter((entry) => entry.isFile()).map((entry) => relative(top, join(entry.parentPath, entry.name)));
   const texts = new Map<string, string>();
   for (const path of new Set([blueprintDefault, ...paths.toSorted()])) {

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, relative } from "node:path";
+import { listTree } from "@aether/system/internal/list-tree";
 import type { Debian } from "./debian.ts";
 import type { Entries } from "./initramfs.ts";
 import type { Tools } from "./tools.ts";
@@ -123,7 +124,7 @@ export class Kernel {
     const { boot, installer, system } = this.flavour.drivers;
     const patterns = { boot, installer: [...boot, ...installer], system: [...boot, ...installer, ...system] }[set];
     const isWanted = new RegExp(`^${base}/kernel/(?:${patterns.join("|")})`);
-    const modules = filesBelow(this.folder, base).filter((path) => path.endsWith(".ko"));
+    const modules = (await filesBelow(this.folder, base)).filter((path) => path.endsWith(".ko"));
     const byName = new Map(modules.map((path) => [moduleName(basename(path, ".ko")), path]));
     const chosen = new Set(modules.filter((path) => isWanted.test(path)));
     const others = new Set(["builtin", "builtin.modinfo", "order"].map((name) => `${base}/modules.${name}`));
@@ -145,7 +146,8 @@ export class Kernel {
     const root = await mkdtemp(join(tmpdir(), "aether-modules-"));
     try {
       await this.install(set, root);
-      return Object.fromEntries(filesBelow(root, "lib").map((path) => [path, { bytes: readFileSync(join(root, path)) }]));
+      const paths = await filesBelow(root, "lib");
+      return Object.fromEntries(paths.map((path) => [path, { bytes: readFileSync(join(root, path)) }]));
     } finally {
       await rm(root, { recursive: true });
     }
@@ -154,8 +156,8 @@ export class Kernel {
 
 const moduleName = (name: string): string => name.replaceAll("-", "_");
 
-const filesBelow = (root: string, folder: string): readonly string[] =>
-  readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+const filesBelow = async (root: string, folder: string): Promise<readonly string[]> =>
+  (await listTree(join(root, folder)))
     .filter((entry) => entry.isFile())
     .map((entry) => relative(root, join(entry.parentPath, entry.name)));
 

@@ -1,6 +1,6 @@
 /** Bundles as files. The system's tar extracts them, as it does when a machine installs its first one. */
 import { createHash, type Hash } from "node:crypto";
-import { access, mkdir, readdir, readFile } from "node:fs/promises";
+import { access, mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
@@ -9,6 +9,7 @@ import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/releas
 import { errnoOf, readIfThere } from "@aether/system/internal/durable-file";
 import { readIntoHash } from "@aether/system/internal/hash-file";
 import { runToEnd } from "@aether/system/internal/run-to-end";
+import { listTree } from "@aether/system/internal/list-tree";
 
 /** Ten times the size of a usual bundle. */
 export const bundleBytesMax = 512 * 1024 * 1024;
@@ -19,7 +20,7 @@ export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Pr
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await extract(archive, folder);
   // Nothing of it is trusted yet: a link could lead what follows to any file, and a pipe could hold it up for ever.
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
+  const entries = await listTree(folder);
   if (
     entries.some(
       (entry) => ["bin", "node", "aetherd.js", "release.json"].includes(entry.name) && !entry.isFile() && !entry.isDirectory(),

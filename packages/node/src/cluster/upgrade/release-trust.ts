@@ -1,9 +1,9 @@
 /** Whether an unpacked release is the one that was signed. Agents load it too. */
-import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { digestOf, type Subject } from "@aether/core/internal/identity/signature/subject";
 import { verifyTrust, type TrustQuestion } from "@aether/core/internal/identity/signature/trust";
 import { hashFile } from "@aether/system/internal/hash-file";
+import { listTree } from "@aether/system/internal/list-tree";
 
 /** Rejects with the reason when the release in this folder must not run. */
 export type AdmitRelease = (folder: string, id: string) => Promise<void>;
@@ -20,7 +20,7 @@ export const admitSigned =
 /** The digest is that of the files and not of the archive, because members pack a release again when they pass it on. */
 export async function readReleaseSubject(folder: string, id: string): Promise<Subject> {
   const files = [];
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+  for (const entry of await listTree(folder)) {
     if (entry.isDirectory()) continue;
     const path = join(entry.parentPath, entry.name);
     const name = relative(folder, path);

@@ -1,8 +1,8 @@
 /** A folder that holds exactly the bundle's files. Helm and pip read all that is in theirs, so one file too many is drift too. */
-import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
 import { ifMissing } from "@aether/system/internal/durable-file";
+import { listTree } from "@aether/system/internal/list-tree";
 import type { LauncherHost, Step } from "../launcher/component.ts";
 import { listSome, planFile } from "../launcher/steps.ts";
 
@@ -17,7 +17,7 @@ export interface FolderFile {
 export async function planFolder(host: LauncherHost, folder: string, files: readonly FolderFile[]): Promise<readonly Step[]> {
   const top = join(host.root, folder);
   const wanted = new Set(files.map(({ path }) => path));
-  const found = await readdir(top, { recursive: true, withFileTypes: true }).catch(ifMissing([]));
+  const found = await listTree(top).catch(ifMissing([]));
   const surplus = found
     .flatMap((entry) => (entry.isDirectory() ? [] : relative(top, join(entry.parentPath, entry.name))))
     .filter((path) => !wanted.has(path))

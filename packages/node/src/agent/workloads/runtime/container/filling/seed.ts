@@ -4,12 +4,13 @@
  */
 import { createHash } from "node:crypto";
 import { createReadStream, type Stats } from "node:fs";
-import { chmod, constants, copyFile, lstat, mkdir, open, readdir, readlink } from "node:fs/promises";
+import { chmod, constants, copyFile, lstat, mkdir, open, readlink } from "node:fs/promises";
 import { rename, rm, stat, symlink, unlink, writeFile } from "node:fs/promises";
 import { basename, join, relative } from "node:path";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { fillingNames } from "@aether/core/internal/workloads/spec/storage";
+import { listTree } from "@aether/system/internal/list-tree";
 import type { Task } from "../../runtime.ts";
 import { runTool } from "../../tool.ts";
 import { writeNewFile } from "./first-fill.ts";
@@ -46,7 +47,7 @@ export async function stageSeed(task: Task, volume: string, seed: Seed, stage: s
     await chmod(join(folder, name), mount?.fileMode ?? 0o644);
   }
   const fingerprints = new Map<string, string>();
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+  for (const entry of await listTree(folder)) {
     const path = join(entry.parentPath, entry.name);
     if (!entry.isDirectory()) fingerprints.set(relative(folder, path), await fingerprintOf(path, await lstat(path)));
   }
