@@ -38,6 +38,8 @@ class Member {
   lastBody: object = {};
   /** After a request, the instance is not ready for so many reads. */
   readsUntilReady = 0;
+  /** So many reads of a catalog after a request show the backup that ends a restore. */
+  closingBackups = 0;
   readonly requests: string[] = [];
 
   open(line: string): ConnectedSession {
@@ -85,6 +87,8 @@ class Member {
       };
     if (path.startsWith("/v1/vm-backups/")) return { disks: disks.map((volume) => ({ volume })) };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
+    if (this.requests.length > 0 && this.closingBackups-- > 0)
+      return { restoredAt: 1, jobs: [{ id: "job", task: { kind: "backup" } }] };
     const name = path.includes("wal") ? this.keptOfWal : kept;
     const backups = [{ id: "b359aec7", at: 1, consistency: "frozen", ...this.backupLabel }];
     const undo = { id: name.slice(-8), at: 1, task: { kind: "rollback", name } };
@@ -246,8 +250,26 @@ describe("the restore of an application", () => {
   it("with --dry-run prints the plan, and requests nothing", async () => {
     const member = new Member();
     await restoreApplication(member.open("app restore shop --yes --dry-run"));
-    expect(member.printed).toMatch(/the present data of db.0.data[^]*this replaces the data of 2 volumes/);
+    expect(member.printed).toMatch(
+      /the present data of db.0.data[^]*requests that need this data fail .*\nthis replaces the data of 2 volumes/,
+    );
     expect(member.requests).toEqual([]);
+  });
+
+  it("that is restored in part ends with the command for a whole backup", async () => {
+    const member = new Member();
+    await restoreApplication(member.open("app restore shop --yes"));
+    expect(member.printed).not.toContain("app backup create");
+    member.timePlan = { ...gap, instead: { kind: "replay", at: 9_000, volumes: [] } };
+    await restoreApplication(member.open("app restore shop --yes --at 1970-01-01T00:00:20"));
+    expect(member.printed).toMatch(/aether app backup create shop\n$/);
+  });
+
+  it("announces the backup that ends its restore, and says when that is done", async () => {
+    const member = new Member();
+    member.closingBackups = 1;
+    await restoreApplication(member.open("app restore shop --yes"));
+    expect(member.printed).toMatch(/backing up the restored db.0.data[^]*the restored db.0.data is backed up\n$/);
   });
 
   it("blames no dump if the last backup would undo a restore", async () => {
@@ -259,7 +281,9 @@ describe("the restore of an application", () => {
   });
 
   it("cannot be undone before there was one", async () => {
-    await expect(restoreApplication(new Member().open("app restore shop --undo"))).rejects.toThrow("no restore to undo");
+    await expect(restoreApplication(new Member().open("app restore shop --undo"))).rejects.toThrow(
+      /no restore to undo.*a drain or a migration/,
+    );
   });
 });
 

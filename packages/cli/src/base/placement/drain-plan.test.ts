@@ -144,8 +144,10 @@ const volumeMove = { volumes: [{ id: "db.0.data", sizeBytes: 2 ** 30 }], users: 
 
 it("a drain whose volumes can move names their size and target, and asks nothing", async () => {
   const cluster = { kind: "process", ...local, volumeMoves: [{ ...volumeMove, to: "n2" }] };
-  expect(await confirmAs(cluster, { inIsTerminal: false })).toBe("db.0.data (1 GiB) moves to n2\n");
-  expect(await stepsOf(clusterWith(cluster))).toMatchObject([{ action: "move" }]);
+  expect(await confirmAs(cluster, { inIsTerminal: false })).toBe("db.0.data (1 GiB) moves to n2, most likely\n");
+  expect(await stepsOf(clusterWith(cluster))).toMatchObject([
+    { action: "move", text: expect.stringContaining("requests that need it fail") },
+  ]);
   expect(await stepsOf(clusterWith(cluster), true)).toMatchObject([{ action: "stop", staysDown: true }]);
 });
 

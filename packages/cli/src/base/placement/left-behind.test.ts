@@ -6,7 +6,7 @@ const leftBehind = [{ volume: "db.0.data", snapshot: "before-restore-0000000a", 
 it.each([
   { inIsTerminal: true, yes: false, end: "not confirmed: nothing was changed" },
   { inIsTerminal: true, yes: true, end: "goes on" },
-  { inIsTerminal: false, yes: false, end: expect.stringContaining("there is no terminal to confirm it on") },
+  { inIsTerminal: false, yes: false, end: expect.stringMatching(/restore can no longer be undone, and there is no terminal/) },
   { inIsTerminal: false, yes: true, end: "goes on" },
 ])("a migration that ends an undo warns, and with %j a no has this effect", async ({ inIsTerminal, yes, end }) => {
   const said: string[] = [];

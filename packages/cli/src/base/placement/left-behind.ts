@@ -19,7 +19,7 @@ export async function confirmLeftBehind(
 ): Promise<void> {
   if (leftBehind === undefined) return;
   for (const line of leftBehindLines(leftBehind)) shell.err(`warning: ${line}\n`);
-  await confirm(shell, "The source keeps it for a day, where you can only copy it by hand", yes);
+  await confirm(shell, "after this move the restore can no longer be undone", yes);
 }
 
 /** A snapshot of a DRBD volume lies below the replicated device, so the other copy does not have it. */

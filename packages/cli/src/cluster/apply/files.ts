@@ -22,7 +22,11 @@ export const run: Run = async (call, shell) => {
     throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
   const files = await readAllFiles(call, shell);
   if (files.others.some(declaresNothing) && !call.switched("dry-run"))
-    await confirm(shell, "a file declares nothing", call.switched("yes") || call.text("revision") !== undefined);
+    await confirm(
+      shell,
+      "this applies the files although one declares nothing",
+      call.switched("yes") || call.text("revision") !== undefined,
+    );
   const cluster = findClusterFile(files.clusters);
   if (cluster !== undefined && files.others.length + files.composeFiles.length === 0) {
     if ((call.text("revision") ?? call.text("owner")) !== undefined || call.switched("prune"))

@@ -44,11 +44,12 @@ export async function refuseUnfit(instances: HostInstances, candidates: Candidat
   const checks = await onHosts(() => checkHosts(instances, hosts, members, role, workloadNeedsIn(configuration, role)));
   const broken = checks.filter(({ ok, check }) => !ok && !(ignored.includes("all") ? names : ignored).includes(check));
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
-  for (const warning of warnings) warn(`${formatCheck(warning)}; ${warning.hint}`);
+  const warningLines = formatWarnings(warnings);
+  for (const line of warningLines) warn(line);
   if (broken.length > 0) throw preflightFailure(broken);
   await completeHosts(instances, candidates, warnings);
   await prepareDataDisks(instances, candidates);
-  const told = warnings.length === 0 ? "" : `, ${counted(warnings.length, "warning")}`;
+  const told = warnings.length === 0 ? "" : `, ${counted(warningLines.length, "warning")}`;
   return `${counted(hosts.length, "host")}, ${counted(checks.length - warnings.length, "check")} passed${told}`;
 }
 
@@ -79,6 +80,12 @@ async function prepareDataDisks({ options }: HostInstances, { hosts, report }: C
 }
 
 const formatCheck = ({ host, check, detail }: HostCheck): string => `${host}, ${check}: ${detail}`;
+
+/** Hosts with the same finding share a line. */
+export function formatWarnings(warnings: readonly HostCheck[]): readonly string[] {
+  const byFinding = Map.groupBy(warnings, ({ check, detail, hint }) => `${check}: ${detail}; ${hint}`);
+  return [...byFinding].map(([finding, alike]) => `${alike.map(({ host }) => host).join(" and ")}, ${finding}`);
+}
 
 function preflightFailure(broken: readonly HostCheck[]): Failure {
   const names = [...new Set(broken.map(({ check }) => check))];

@@ -13,6 +13,7 @@ import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 import { confirmDrain, planDrain } from "../../base/placement/drain-plan.ts";
 import { drain } from "../../base/members/drain.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
+import { leftBehindLines } from "../../base/placement/left-behind.ts";
 import { VolumeMoves } from "../../base/placement/volume-moves.ts";
 import { prepareEnding } from "../../base/placement/await-serving.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -65,7 +66,7 @@ export const run: Run = async (call, shell) => {
   const isToReturn = evacuation.volumes.size > 0 || down.length > 0;
   const next = isToReturn
     ? `to put it back on duty: aether node undrain ${name}`
-    : `next: aether node shutdown ${name}, or undrain`;
+    : `next: aether node undrain ${name}, or to remove it for good: aether node shutdown ${name}`;
   const text = duty === "decommissioned" ? `${describeEnd(name, down)}; ${next}` : `${name} is ${dutyWord(duty)}`;
   printResult(call, shell, result, text);
   // The operator has agreed to what stays down, and has been told that the node's entrance closes.
@@ -81,8 +82,9 @@ async function prepareMoves(api: Api, shell: Shell, node: string) {
   return workloads.length === 0 ? undefined : prepareEnding(api, shell, { workloads });
 }
 
-function formatPlan(name: string, { steps, volumeMoves }: DrainPlan, keepsVolumes: boolean): string {
-  const lines = [...volumeMoves.map(formatMove), ...steps.map(({ instance, text }) => `${instance} ${text}`)];
+export function formatPlan(name: string, { steps, volumeMoves }: DrainPlan, keepsVolumes: boolean): string {
+  const endedUndos = volumeMoves.flatMap(({ leftBehind }) => leftBehindLines(leftBehind));
+  const lines = [...volumeMoves.map(formatMove), ...steps.map(({ instance, text }) => `${instance} ${text}`), ...endedUndos];
   const command = `aether node drain ${name}${keepsVolumes ? " --keep-volumes" : ""}`;
   return [...lines.map((line) => printable(line)), `nothing was changed; to drain it: ${command}`].join("\n");
 }

@@ -8,10 +8,9 @@ import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeOrMachineNamed(connection.api, call.arg("node"));
-  const { index, version } = await askDuty(connection.api, name, "undrain", {});
+  const { index, version, changed } = await askDuty(connection.api, name, "undrain", {});
   connection.close();
-  shell.out(
-    call.output === "json" ? `${JSON.stringify({ name, duty: "on-duty", index, version })}\n` : `${name} is on duty again\n`,
-  );
+  const text = changed ? `${name} is on duty again` : `${name} is on duty already`;
+  shell.out(call.output === "json" ? `${JSON.stringify({ name, duty: "on-duty", index, version })}\n` : `${text}\n`);
   return exit.done;
 };

@@ -117,6 +117,8 @@ export function awaitNodes(
 const answerMs = { first: 1_000, last: 10_000 };
 /** A question to the provider is a login on the very host that is starting, or a cloud's request. It gets one part in so many of the time. */
 const providerShare = 5;
+/** A daemon that is starting refuses connections, so the reason for its silence is shown only after this time. */
+const normalStartMs = 30_000;
 
 /** Resolves when each node's daemon answers; fails soon, with its last words, when one ends. */
 export async function awaitDaemons(
@@ -149,9 +151,9 @@ export async function awaitDaemons(
         await failIfEnded(cloud, cluster, silent, { areStarted: true });
         providerDueAt = now + providerShare * (performance.now() - now);
       }
-      return {
-        waiting: `waiting for ${[...silent].map((name) => `${name} (${reasonByNode.get(name) ?? "not asked yet"})`).join(", ")}`,
-      };
+      const isLate = now - began > Math.min(normalStartMs, withinMs / 2);
+      const names = [...silent].map((name) => (isLate ? `${name} (${reasonByNode.get(name)})` : name));
+      return { waiting: `waiting for ${names.join(", ")}` };
     },
   );
 }

@@ -125,7 +125,7 @@ async function beginOrResume(
     const inheritance = await planInheritance(old, sections, shell);
     if (inheritance.refusal !== undefined) throw inheritance.refusal;
     shell.err(`${formatPlan(old, sections, inheritance)}\n`);
-    await confirm(shell, "the old cluster's machines must stay off", call.switched("yes"));
+    await confirm(shell, `this rebuilds ${recovery.name}, whose old machines must stay off`, call.switched("yes"));
     await setOldFolderAside(recovery.name, shell);
   }
   await saveSecrets(recovery, shell.home);

@@ -18,7 +18,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { findCause } from "../../storage/backup/api.ts";
 import { parseSelector, requireSnapshot } from "../../storage/backup/choose.ts";
-import type { Restore, Work } from "../../storage/backup/subject.ts";
+import type { Restore, RestoreWork } from "../../storage/backup/subject.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
 import { chooseReplay, chooseSet } from "./choose.ts";
 import {
@@ -91,7 +91,7 @@ export async function planUndo(target: Target): Promise<Restore> {
   if (undo === null)
     throw new Failure(
       exit.notFound,
-      `${target.name} has no restore to undo: the data that one replaces is kept for a day, and its nodes must answer`,
+      `${target.name} has no restore to undo: replaced data is kept for a day, a drain or a migration ends that, and its nodes must answer`,
       `for its backups: aether app backup list ${target.name}`,
     );
   refuseBy(sets.obstacle);
@@ -109,7 +109,9 @@ function planChoice(
   { source, what, volumes, plan }: Choice,
 ): Restore {
   const { api, application, scope, name } = target;
-  const request = async (): Promise<Work> => {
+  // The backup that ends a restore has only the restored volumes, and a plain restore needs a whole one.
+  const leavesPartialBackup = !("snapshot" in source) && volumes.length < shown.volumes.length;
+  const request = async (): Promise<RestoreWork> => {
     const { applicationBackups } = clientOf(api);
     const body = { ...scope, ...repeatPlan(shown.volumes, volumes) };
     const { answer } = await ("snapshot" in source
@@ -119,13 +121,14 @@ function planChoice(
     return {
       ...manyJobs(answer.jobs, { id: answer.id, ...source }, words),
       requested: answer,
+      ...(leavesPartialBackup && { nextStep: `next, for a backup of all volumes: aether app backup create ${name}` }),
       explain: (jobs) => explainFailure(target, jobs),
     };
   };
   return {
     volumes,
     undoNeeds: volumes.filter((volume) => shown.unfilled?.includes(volume) !== true),
-    plan,
+    plan: `${plan}requests that need this data fail from the stop of its instances until they are ready again\n`,
     question: `this replaces the data of ${countText(volumes)} of ${name} with ${what}, and stops their instances meanwhile`,
     request,
   };

@@ -1,6 +1,7 @@
 import type { Outcome } from "@aether/core/internal/monitoring/rehearsal/routes";
 import { expect, it } from "vitest";
 import { formatRehearsal } from "./rehearsal-text.ts";
+import { describeWorstCase } from "./worst-case.ts";
 
 const shop: Outcome = {
   application: "shop",
@@ -26,4 +27,12 @@ Without n2:
   blog keeps serving
 
 Unknown, because the rehearsal reached its limit: a9. Name fewer nodes.`);
+});
+
+it("the note of the worst case names the volume that loses data", () => {
+  const causes = ["volume shop/uploads comes back from its last backup; no further backup is scheduled", "another cause"];
+  const losses = [lossOf("n2", { ...shop, causes })];
+  expect(describeWorstCase({ at: 100_000, applications: ["shop"], losses, untried: [] })).toEqual([
+    expect.stringContaining("55s (volume shop/uploads comes back from its last backup); see:"),
+  ]);
 });

@@ -22,12 +22,16 @@ export async function withWorstCase({ api }: Connection, verdict: Verdict): Prom
   }
 }
 
-function describeWorstCase({ losses, untried, at }: Rehearsal): readonly string[] {
+export function describeWorstCase({ losses, untried, at }: Rehearsal): readonly string[] {
   const [worst] = losses
     .flatMap(({ nodes, outcomes }) => outcomes.map((outcome) => ({ ...outcome, node: nodes.join(" ") })))
     .filter(({ verdict }) => verdict !== "serves" && verdict !== "unknown")
     .toSorted(worstOutcomeFirst);
   if (worst === undefined) return [];
   const doubt = untried.length === 0 ? "" : " (not all nodes were tried)";
-  return [`if ${worst.node} dies, ${worst.application} ${formatVerdict(worst, at)}${doubt}; see: aether cluster rehearse`];
+  // The first cause of a loss of data begins with the volume, and where it comes back from.
+  const volume = worst.verdict === "loses-data" ? ` (${worst.causes[0]?.split(";")[0]})` : "";
+  return [
+    `if ${worst.node} dies, ${worst.application} ${formatVerdict(worst, at)}${volume}${doubt}; see: aether cluster rehearse`,
+  ];
 }

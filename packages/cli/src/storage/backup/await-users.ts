@@ -1,6 +1,7 @@
 /** A restore's job ends when the data is in place. The instances that it has stopped serve only some time later. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { Api } from "../../base/context/api.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { awaitServing, failIfDown, readOutages, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { nameFor } from "../../base/terminal/command.ts";
@@ -53,8 +54,11 @@ export async function awaitBackupAfterRestore(session: Session, volumes: readonl
       if (next.kind === "none" && fault !== undefined)
         shell.err(`warning: the backup of the restored ${nameFor(call, volume)} has failed: ${printable(fault)}\n`);
       if (next.kind !== "open") break;
+      const name = (await lookUpFullNames(api, "volume", [volume]))(volume);
+      shell.err(`backing up the restored ${name}; this goes on after Ctrl-C\n`);
       const ended = await orNull(followJob(session, next.job));
       if (ended === null) return;
+      if (ended.state === "succeeded") shell.err(`the restored ${name} is backed up\n`);
       fault = ended.outcome.fault;
       until = performance.now() + requestMs;
     }

@@ -71,6 +71,7 @@ export async function followRestore(subject: Subject, work: RestoreWork, undoNee
     ),
   );
   await work.followStart?.(jobs);
+  if (work.nextStep !== undefined) shell.err(`${work.nextStep}\n`);
 }
 
 function listGivenFlags(call: Invocation): readonly string[] {

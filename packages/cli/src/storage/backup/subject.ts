@@ -106,6 +106,8 @@ export interface Restore {
 }
 
 export interface RestoreWork extends Work {
+  /** The command's last line. */
+  readonly nextStep?: string;
   /** Takes the place of the wait for the volumes' users. */
   readonly followStart?: (jobs: readonly JobShown[]) => Promise<void>;
 }

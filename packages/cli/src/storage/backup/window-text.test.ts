@@ -29,3 +29,7 @@ it("shows a database's window before its application has a backup", () => {
   expect(lines?.at(-1)).toBe("to return to a second: aether app restore shop --at TIME");
   expect(formatWindowAlone([], "shop", hour(1))).toBeUndefined();
 });
+
+it("says how long an empty window normally lasts", () => {
+  expect(formatWindow([], "", hour(1))).toContain("about a minute");
+});

@@ -12,7 +12,7 @@ export function formatWindow(window: RestorableWindow | undefined, restore: stri
   const [first] = window;
   const last = window.at(-1);
   if (first === undefined || last === undefined)
-    return "no second can be restored yet, only the backups; see: aether database list";
+    return "no second can be restored yet, only the backups; the log follows about a minute after the first; see: aether database list";
 
   const end = now - last.until < presentMs ? last.until : now;
   const gaps = window.flatMap(({ until }, index) => {

@@ -102,7 +102,7 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     const printed = await aether(`node drain ${from}`);
     expect(printed).toContain(`${id} has moved`);
     expect(printed).toContain(`db.0 moved to ${otherThan(from)}`);
-    expect(printed).toContain(`${from} is drained; next: aether node shutdown`);
+    expect(printed).toContain(`${from} is drained; next: aether node undrain`);
     expect(copies()).toEqual([otherThan(from)]);
     await expectAllRows();
     // The only other node is drained now.

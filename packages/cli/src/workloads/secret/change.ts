@@ -61,7 +61,7 @@ export const remove: Run = (call, shell) =>
 async function confirmLossForData(api: Api, shell: Shell, name: string, yes: boolean): Promise<boolean> {
   const secret = await orNull(clientOf(api).secrets.get(name));
   if (secret?.heldBy === undefined || secret.usedBy.length > 0 || !(shell.inIsTerminal || yes)) return false;
-  await confirm(shell, `the data in ${some(secret.heldBy)} may need the secret ${name}`, yes);
+  await confirm(shell, `this removes the secret ${name}, which the data in ${some(secret.heldBy)} may need`, yes);
   return true;
 }
 

@@ -88,12 +88,13 @@ export async function planSteps(reads: DrainReads, { nodes, pool, keepsVolumes }
   return { steps, volumeMoves };
 }
 
-/** "db.0.data (1 GiB) moves to n3", or why it does not. */
+/** "db.0.data (1 GiB) moves to n3, most likely", or why it does not. */
 export function formatMove({ volumes, to, whyNot, movesDisk }: PlannedMove): string {
   if (whyNot !== undefined) return `${volumes.map(shownVolumeName).join(", ")} cannot move: ${whyNot}`;
   const names = volumes.map(({ id, fullName = id, sizeBytes }) => `${fullName} (${bytesText(sizeBytes)})`).join(", ");
   const verb = volumes.length === 1 ? "moves" : "move";
-  if (movesDisk !== true) return `${names} ${verb} to ${to ?? "another node"}`;
+  // The plan only estimates the target. The nodes' bids decide it.
+  if (movesDisk !== true) return `${names} ${verb} to ${to === undefined ? "another node" : `${to}, most likely`}`;
   return `${names} ${verb} to ${to ?? "a new node in the same zone"} with the cloud disk, and nothing is copied`;
 }
 
@@ -162,7 +163,8 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced?: U
 
 function describeMove({ node }: InstanceShown, { volumes }: WorkloadShown, volumeMove: PlannedMove | undefined): string {
   if (volumeMove?.movesDisk === true) return "stops while its cloud disk moves, and starts there";
-  if (volumeMove !== undefined) return "moves with its volumes, and stops only while their last changes are copied";
+  if (volumeMove !== undefined)
+    return "moves with its volumes, and stops for their last changes: requests that need it fail until it is ready again";
   // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
   const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);
   return followsCopy ? "moves to the node of its copy, if it fits there" : "moves to another node";

@@ -29,6 +29,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { MigrationBench, nodeNames } from "../vm/testing/migration-bench.ts";
 import { holderOfThing, operations } from "../../maintenance/operation/state.ts";
 import { findMoveLot } from "./choose.ts";
+import { describeMove } from "./kind.ts";
 import { volumeMigrationRoutes } from "./routes.ts";
 import { backupBegun, backupEnded } from "../vm/testing/running-backup.ts";
 
@@ -466,4 +467,13 @@ it("a migration that waits for its auction outlasts a long backup", () => {
   bench.apply(backupEnded);
   bench.step();
   expect(findMoveLot(bench.world, id)).toBeDefined();
+});
+
+it("a pass that has found nothing to send shows no sizes", () => {
+  const bench = new Bench();
+  bench.request({ to: "a2", cold: true });
+  const progress = { stage: "copy", pass: 2, remainingBytes: 0, totalBytes: 0, bytesPerSecond: 4 } as const;
+  const move = bench.move!;
+  const source = { ...move.source, report: { ...move.source.report!, progress } };
+  expect(describeMove(bench.world, { ...move, source })).toMatch(/^pass 2 to a\d: looking for changes$/);
 });

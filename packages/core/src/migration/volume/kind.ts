@@ -120,8 +120,10 @@ export function describeMove(world: World, row: VolumeMigrationRow): string {
   const idle = phase === "sealing" ? "the switch begins" : `the copy to ${target.node} begins`;
   if (progress === undefined) return why || idle;
   const { pass, remainingBytes, totalBytes, bytesPerSecond } = progress;
+  const work = `${phase === "sealing" ? "last pass" : `pass ${pass}`} to ${target.node}`;
+  if (totalBytes === 0) return `${work}: looking for changes`;
   const left = `${bytesText(remainingBytes)} of ${bytesText(totalBytes)} left, ${bytesText(bytesPerSecond)}/s`;
-  return `${phase === "sealing" ? "last pass" : `pass ${pass}`} to ${target.node}: ${left}`;
+  return `${work}: ${left}`;
 }
 
 /** A node that does not answer verifies when it is back. The source's copy stays until then, but the holds do not. */

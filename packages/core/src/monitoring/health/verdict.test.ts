@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { AlertBench, minutes } from "../alert-evaluation/testing/alert-bench.ts";
 import { SilenceAlerts } from "../alert/commands.ts";
 import { downFinding } from "../../cluster/member/conditions.ts";
-import { NodeLost } from "../../cluster/member/events.ts";
+import { NodeDrained, NodeDrainStarted, NodeLost } from "../../cluster/member/events.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { evaluateHealth } from "./verdict.ts";
 
@@ -73,4 +73,12 @@ it("names the outdated agents, and stays healthy", () => {
     status: "healthy",
     notes: [expect.stringContaining("no signers"), expect.stringMatching(/outdated agents.*: old; run: aether cluster upgrade$/)],
   });
+});
+
+it("notes a drained node, and stays healthy", () => {
+  const bench = new AlertBench();
+  expect(verdict(bench).notes?.join()).not.toContain("drained");
+  bench.apply(NodeDrainStarted.of("n2", { reason: "" }), NodeDrained.of("n2", {}));
+  expect(verdict(bench).status).toBe("healthy");
+  expect(verdict(bench).notes).toContainEqual(expect.stringMatching(/^drained nodes take no instances: n2;/));
 });

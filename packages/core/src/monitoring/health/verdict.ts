@@ -78,6 +78,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
   const notes = [
     ...signingNotes(world),
     ...outdatedAgentNotes(world),
+    ...drainedNodeNotes(world),
     ...protectionNotes(world),
     ...unverifiedDeviceNotes(world),
   ];
@@ -115,6 +116,16 @@ function outdatedAgentNotes(world: World): readonly string[] {
   const names = world.by(agents, "has", "outdated").map(({ id }) => id);
   if (names.length === 0) return [];
   return [`outdated agents keep their work running, but take no orders: ${someOf(names, 5)}; run: aether cluster upgrade`];
+}
+
+function drainedNodeNotes(world: World): readonly string[] {
+  const unavailableAgents = world.by(agents, "has", "unavailable").map(({ id, row }) => ({ name: id, duty: row.duty }));
+  const drained = [...joinedMembers(world).filter(isExpected), ...unavailableAgents].filter(
+    ({ duty }) => duty === "decommissioned",
+  );
+  const names = [...new Set(drained.map(({ name }) => name))];
+  if (names.length === 0) return [];
+  return [`drained nodes take no instances: ${someOf(names, 5)}; when the work on one is done: aether node undrain NODE`];
 }
 
 /** The reason for what this member sees itself, whether or not its alert fires yet. There is none if a silence covers that alert. */
