@@ -79,7 +79,14 @@ export const monitoringModule = defineModule({
   handlers: (serve) => {
     serve([readinessHandler], (s) => s.operations);
     serve(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching }));
-    serve(verdictHandlers, (s) => s);
+    serve(verdictHandlers, ({ store, observer, operations, watching }) => ({
+      store,
+      observer,
+      readTraffic: () => ({
+        now: operations.clock(),
+        seriesOf: (service: string, lastMs: number) => watching.telemetry.ownTraffic(service, lastMs),
+      }),
+    }));
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
     serve([rehearsalHandler(), servingHandler()], (s) => ({ ...s.operations, agents: s.agents }));
     serve(diskContentsHandlers, (s) => s);

@@ -6,6 +6,7 @@ import { allItems, listRoute } from "../context/list-items.ts";
 import { Failure, exit } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
 import type { Shell } from "../terminal/shell.ts";
+import { humanDuration } from "../terminal/table.ts";
 import { isNotReady, waitFor, type Probed } from "../terminal/wait.ts";
 import { orNull } from "./read.ts";
 
@@ -64,11 +65,12 @@ export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): 
   }
 }
 
-/** `done` says what the command has achieved, so that nobody repeats it. */
-export function failIfDown(done: string, [first]: readonly Outage[]): void {
+/** `done` says what the command has achieved, so that nobody repeats it. `undo` is the command that takes it back. */
+export function failIfDown(done: string, [first]: readonly Outage[], undo?: string): void {
   if (first === undefined) return;
   const state = first.outlook === "starting" ? "is still starting" : "fails";
-  throw new Failure(exit.notReady, `${done}, but ${printable(first.name)} ${state}`, `see: ${printable(first.command)}`);
+  const hint = `see: ${first.command}${undo === undefined ? "" : `; to go back: ${undo}`}`;
+  throw new Failure(exit.notReady, `${done}, but ${printable(first.name)} ${state}`, printable(hint));
 }
 
 /**
@@ -110,11 +112,13 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
     const byRows = await read("false");
     const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await read("true");
     const ending = { state, down, unexpected: awaited.filter(isUnexpected) };
-    if (awaited.some(({ outlook }) => outlook === "starting")) lastStartingAt = performance.now();
+    const isStarting = awaited.some(({ outlook }) => outlook === "starting");
+    if (isStarting) lastStartingAt = performance.now();
     const [first] = awaited;
     if (first === undefined || performance.now() >= lastStartingAt + failingMs) return { ready: ending };
     hasWaited = true;
-    return { waiting: `${first.name}: ${first.why}`, orElse: ending };
+    const limitMs = isStarting ? withinMs : Math.min(withinMs, failingMs);
+    return { waiting: `${first.name}: ${first.why} (time limit: ${humanDuration(limitMs)})`, orElse: ending };
   }
 
   const ending = await waitFor({ what: "visitors are served", withinMs, everyMs: 250, waitsOut: isNotReady }, probe);

@@ -32,7 +32,7 @@ import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, lifetimeLines, readCopyFields } from "./copies.ts";
 import { checkRoutePasswords, followUndeployedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
-import { followToConclusion, requireServing, type Following } from "./follow.ts";
+import { followToConclusion, requireServing, type FinalCheck, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
 import { planLines } from "./text.ts";
@@ -101,13 +101,13 @@ export const run: Run = async (call, shell) => {
       printResult(call, shell, { ...result, preview }, blueprintText(preview) + stakesText(stakes) + lines);
       return exit.done;
     }
-    const code = await followPlan({ connection, call, shell }, result, lines);
+    const following = { connection, call, shell };
     const hasPasswords = request.services.some(({ content }) => content.routes.some((route) => "passwordSecret" in route));
-    if (hasPasswords)
-      await checkRoutePasswords({ connection, call, shell }, (shown) => plan.services.some((own) => own.name === shown.name));
     const services = plan.services.map((service) => service.name);
-    if (call.switched("wait")) await requireServing({ connection, call, shell }, services, call.switched("start-empty"));
-    return code;
+    return followPlan(following, result, lines, async (deployments) => {
+      if (hasPasswords) await checkRoutePasswords(following, (shown) => services.includes(shown.name));
+      if (call.switched("wait")) await requireServing(following, services, deployments, call.switched("start-empty"));
+    });
   });
 };
 
@@ -128,18 +128,24 @@ async function previewOffline(
   return exit.done;
 }
 
-async function followPlan(following: Following, result: Pick<DeployPlan, "services">, lines: string): Promise<number> {
+async function followPlan(
+  following: Following,
+  result: Pick<DeployPlan, "services">,
+  lines: string,
+  check: FinalCheck,
+): Promise<number> {
   const { call, shell } = following;
   await followUndeployedRoutes(following, result);
   const ids = result.services.flatMap(({ deployment }) => deployment ?? []);
   if (ids.length === 0) {
     printResult(call, shell, { ...result, deployments: [] }, lines);
+    await check([]);
     return exit.done;
   }
   shell.err(`${lines}\n`);
   const goal = call.switched("wait") ? "end" : "rest";
   try {
-    return await followToConclusion(following, ids, goal, result);
+    return await followToConclusion(following, ids, goal, result, check);
   } finally {
     // A suspended release fails the command, and keeps its protection.
     await warnOfUnconfirmedProtection(following, ids);

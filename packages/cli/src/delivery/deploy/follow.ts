@@ -14,7 +14,7 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
-import { instanceLine, nextText, stateLine, stuckText } from "./text.ts";
+import { instanceLine, nextText, rollbackCommand, stateLine, stuckText } from "./text.ts";
 import { formatUnfitNodes, giveUpIfUnrunnable } from "./unrunnable.ts";
 import { publishedPortLines } from "./published-ports.ts";
 
@@ -29,6 +29,9 @@ export interface Following {
  * is what the user asked for, and no failure.
  */
 export type Goal = "rest" | "end" | "back";
+
+/** What must hold before the addresses of the followed deployments are printed. It throws otherwise. */
+export type FinalCheck = (deployments: readonly DeploymentSummary[]) => Promise<void>;
 
 /** About 3 s before noting that a deployment is stuck: a healthy one may briefly wait for an auction too. */
 const pollsBeforeNote = 15;
@@ -161,6 +164,7 @@ async function conclude(
   all: readonly DeploymentShown[],
   goal: Goal,
   more: object,
+  check: FinalCheck,
 ): Promise<void> {
   if (call.output === "json") shell.out(`${JSON.stringify({ ...more, deployments: all })}\n`);
   const bad = causesFirst(all).filter(
@@ -172,14 +176,17 @@ async function conclude(
     const lines = await Promise.all(
       bad.map(async (one) => [stateLine(one), ...(isLast(one) ? await lastLines(connection, one) : [])]),
     );
-    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].fullName ?? bad[0].id}`);
+    const restored = await Promise.all(bad.map((one) => describeRestored(connection, one)));
+    const message = [...lines, ...restored].flat().join("\n");
+    throw new Failure(exit.failed, message, `see: aether app deployment show ${bad[0].fullName ?? bad[0].id}`);
   }
   const suspended = goal === "back" ? undefined : all.find(staysSuspended);
   if (suspended !== undefined) {
     const lines = [stateLine(suspended), stuckText(suspended) ?? []].flat();
     throw new Failure(exit.failed, lines.join("\n"), nextText(suspended) ?? "");
   }
-  if (call.output === "json") return;
+  if (call.output === "json") return await check(all);
+  const outcomes: { readonly lines: readonly string[]; readonly addresses: readonly string[] }[] = [];
   for (const one of all) {
     const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;
     if (service?.state === "stopped")
@@ -191,14 +198,25 @@ async function conclude(
     const workload = service === null ? null : await orNull(readWorkload(connection.api, one.workload));
     if (workload !== null) shell.err(formatUnfitNodes(workload));
     const ports = workload === null ? [] : publishedPortLines(workload);
-    // Scripts take the address from the last line.
-    shell.out(
-      [stateLine(one), nextText(one) ?? [], ports, service?.addresses ?? []]
-        .flat()
-        .map((line) => `${line}\n`)
-        .join(""),
-    );
+    outcomes.push({ lines: [stateLine(one), nextText(one) ?? [], ports].flat(), addresses: service?.addresses ?? [] });
   }
+  const print = (lines: readonly string[]): void => shell.out(lines.map((line) => `${line}\n`).join(""));
+  try {
+    await check(all);
+  } catch (error) {
+    print(outcomes.flatMap(({ lines }) => lines));
+    throw error;
+  }
+  // Scripts take the address from the last line.
+  print(outcomes.flatMap(({ lines, addresses }) => [...lines, ...addresses]));
+}
+
+/** A line about the release that a rollback has returned to, if all its instances are ready. */
+async function describeRestored({ api }: Connection, deployment: DeploymentShown): Promise<readonly string[]> {
+  if (deployment.state !== "rolled-back" || deployment.from === null) return [];
+  const service = await orNull(readService(api, deployment.service));
+  if (service?.state !== "running" || service.release !== deployment.from || service.ready === 0) return [];
+  return [`release ${deployment.from} of ${service.fullName ?? service.name} serves again`];
 }
 
 /** The last log lines of the instance that the deployment's failure reason names. */
@@ -215,8 +233,9 @@ export async function followToConclusion(
   ids: readonly string[],
   goal: Goal,
   more: object = {},
+  check: FinalCheck = async () => undefined,
 ): Promise<number> {
-  await conclude(following, await followDeployments(following, ids, goal), goal, more);
+  await conclude(following, await followDeployments(following, ids, goal), goal, more, check);
   return exit.done;
 }
 
@@ -224,6 +243,7 @@ export async function followToConclusion(
 export async function requireServing(
   { connection, call, shell }: Following,
   services: readonly string[],
+  deployments: readonly DeploymentSummary[],
   lacksData = false,
 ): Promise<void> {
   if (call.switched("detach")) return;
@@ -235,5 +255,5 @@ export async function requireServing(
   });
   // What lasts is no fault of the application, such as a cluster without an entrance.
   const faults = down.filter(({ outlook }) => outlook !== "lasting");
-  failIfDown("it is deployed", faults);
+  failIfDown("it is deployed", faults, rollbackCommand(deployments));
 }

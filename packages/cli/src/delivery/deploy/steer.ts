@@ -23,14 +23,13 @@ export const run: Run = (call, shell) =>
       ...(verb === "promote" && { full: call.switched("full"), force: call.switched("force") }),
     };
     for (const { id } of addressed(all, verb)) await clientOf(api).deployments[verb](id, once({ body }));
-    const code = await followToConclusion(
-      { connection, call, shell },
-      all.map(({ id }) => id),
-      goalOf(verb, call),
-    );
+    const following = { connection, call, shell };
+    const goal = goalOf(verb, call);
+    const ids = all.map(({ id }) => id);
     const services = all.map(({ service }) => service);
-    if (verb !== "complete" && goalOf(verb, call) === "end") await requireServing({ connection, call, shell }, services);
-    return code;
+    return followToConclusion(following, ids, goal, {}, async (deployments) => {
+      if (verb !== "complete" && goal === "end") await requireServing(following, services, deployments);
+    });
   });
 
 /** How far the command follows the deployments after the verb. */

@@ -3,7 +3,7 @@ import type { DeploymentShown, DeployPlan, ServiceShown } from "@aether/core/int
 import { takenAlongBy } from "@aether/core/internal/delivery/deployment/joint-rollback";
 import { rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
 import { causesFirst, progressLines } from "./follow.ts";
-import { nextText, planLines, scaledText, stateText, stuckText } from "./text.ts";
+import { nextText, planLines, rollbackCommand, scaledText, stateText, stuckText } from "./text.ts";
 
 it("a plan names a change of the count", () => {
   const web = { name: "web", action: "release", deployment: "web.2", changes: [], total: 1, rollout: rolloutOf() } as const;
@@ -56,6 +56,28 @@ it("a suspension with a deadline says when it is rolled back", () => {
 const at = (id: string, state: string) => ({ id, state, steps: [{}], reason: "", from: null }) as unknown as DeploymentShown;
 
 it("a first release has no old instances", () => expect(stateText(at("web.1", "holding"))).toBe("has 100%"));
+
+it.each([
+  ["holding", "still run"],
+  ["draining", "drain"],
+])("a release that is %s has old instances, unless it has replaced them in place", (state, what) => {
+  const second = { ...at("web.2", state), from: 1, service: "web" };
+  expect(stateText({ ...second, workload: "web-r2" })).toBe(`has 100%; the old instances ${what}`);
+  expect(stateText({ ...second, workload: "web" })).toBe("has 100%");
+});
+
+it("the way back names the application only if each of its new releases has an earlier one", () => {
+  const released = (service: string, from: number | null) => ({
+    ...at(`${service}.2`, "completed"),
+    fullName: `shop/${service}.2`,
+    application: "shop",
+    service,
+    from,
+  });
+  expect(rollbackCommand([released("web", 1), released("api", 1)])).toBe("aether app rollback shop");
+  expect(rollbackCommand([released("web", 1), released("api", null)])).toBe("aether app rollback shop/web");
+  expect(rollbackCommand([released("web", null)])).toBeUndefined();
+});
 
 it("progress tells each change of a service once, and a terminal the one that is behind", () => {
   const next = progressLines(false);

@@ -113,8 +113,9 @@ export function stateText(deployment: DeploymentSummary): string {
   const { state, split, step, steps, reason, waitsFor, from } = deployment;
   const whichStep = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
   const because = reason === "" ? "" : `: ${printable(reason)}`;
-  // `from` is the stable release that the deployment started from. A first release has none, and so no old instances.
-  const isFirstRelease = from === null;
+  // `from` is the stable release that the deployment started from. A first release has none, and one in place has stopped it.
+  const isInPlace = deployment.workload === deployment.service;
+  const hasOldInstances = from !== null && !isInPlace;
   switch (state) {
     case "queued":
       return `is queued${because}`;
@@ -126,16 +127,15 @@ export function stateText(deployment: DeploymentSummary): string {
       return `is observing ${percent(split)}${whichStep}`;
     case "waiting":
       // A release in place serves from old and new instances at once, and has no share.
-      if (deployment.workload === deployment.service)
-        return waitsFor === "paused" ? `is ${printable(reason)}` : `is waiting${because}`;
+      if (isInPlace) return waitsFor === "paused" ? `is ${printable(reason)}` : `is waiting${because}`;
       // The reason of a pause itself says that the deployment is paused, so it stands in the place of "waiting".
       if (waitsFor === "paused") return `is ${printable(reason)}, at ${percent(split)}`;
       return `is waiting at ${percent(split)}${because}`;
     case "holding":
       if (deployment.isUntried) return "is not tried yet, because its application is stopped";
-      return isFirstRelease ? "has 100%" : "has 100%; the old instances still run";
+      return hasOldInstances ? "has 100%; the old instances still run" : "has 100%";
     case "draining":
-      return isFirstRelease ? "has 100%" : "has 100%; the old instances drain";
+      return hasOldInstances ? "has 100%; the old instances drain" : "has 100%";
     case "rolling-back":
       return `is rolling back${because}`;
     case "completed":
@@ -174,6 +174,16 @@ export function nextText({
   if (state === "waiting") return `to go on: aether app promote ${fullName}; to go back: aether deploy rollback ${fullName}`;
   if (state === "observing") return `to watch it: aether app status ${fullName} --watch`;
   return undefined;
+}
+
+/** The command that takes these deployments back once they are complete. Undefined if none has an earlier release. */
+export function rollbackCommand(all: readonly DeploymentSummary[]): string | undefined {
+  const revertible = all.filter(({ state, from }) => state === "completed" && from !== null);
+  const [first] = revertible;
+  if (first === undefined) return undefined;
+  // The application's name means all that were released together, and a first release among them would refuse.
+  if (all.length > 1 && revertible.length === all.length) return `aether app rollback ${first.application}`;
+  return revertible.map((one) => `aether app rollback ${ownerName(one.service, one)}`).join(" && ");
 }
 
 /** When a deployment that is suspended, or whose instances do not start, will be rolled back. Undefined if it has no such deadline. */

@@ -90,7 +90,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.sees("not tried yet", headingState());
     expect(await tab.barriers()).toEqual([]);
 
-    expect(await desk.aether("app start shop", exit.failed)).toMatch(/shop\/db\.2 .*taken back: .*crashed/);
+    expect(await desk.aether("app start shop", exit.failed)).toMatch(/shop\/db\.2 .*rolled back: .*crashed/);
     await tab.sees("The service went back to release 1.");
     await tab.link("Its whole log").click();
     await tab.sees("Logs of shop/db");

@@ -50,7 +50,7 @@ export async function orderServices(ordering: Ordering, kind: OrderKind, target:
   if (cause !== undefined)
     throw new Failure(
       exit.failed,
-      `${cause.fullName ?? cause.id} has failed its first start, and was taken back: ${printable(cause.reason)}`,
+      `${cause.fullName ?? cause.id} has failed its first start, and was rolled back: ${printable(cause.reason)}`,
       `see: aether app deployment show ${cause.fullName ?? cause.id}`,
     );
   const unwell =

@@ -40,6 +40,21 @@ export function brokenBy({ placements, mayComplete }: Side, { requestedAt }: Dep
   return refused && `${nameOf(refused)} could not be started: ${statusText(refused)}`;
 }
 
+/** Why an instance's earlier attempts to start have failed, until an attempt runs. Undefined if there is no such instance. */
+export function describeFailedStart({ placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+  const own = placements.filter(({ row }) => row.placed.at >= requestedAt).toSorted((a, b) => a.row.serial - b.row.serial);
+  for (const attempts of Map.groupBy(own, ({ row }) => row.slot).values()) {
+    const refused = attempts.filter(({ row }) => row.ended === "refused");
+    const last = refused.at(-1);
+    const hasStarted = attempts.some(
+      ({ row }) => row.ended !== "refused" && (row.report?.state.phase ?? "starting") !== "starting",
+    );
+    if (last !== undefined && !hasStarted)
+      return `${nameOf(last)} could not be started (attempt ${refused.length} of ${refusalsMax}): ${statusText(last)}`;
+  }
+  return undefined;
+}
+
 /**
  * Why a careful update has failed at the first crash; undefined if it has not. A second crash might come only after the next instance is
  * replaced. Once no ready instance of the stable release is left to protect, the usual limit holds.

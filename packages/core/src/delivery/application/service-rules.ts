@@ -91,7 +91,10 @@ export const serviceRules = [
         validateRelease(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
       if ("rejected" in jobs) return jobs;
       const resized = resizeForRollback(world, { id, row }, release);
-      const answer = { deployment, ...(values.notes.length > 0 && { notes: values.notes }) };
+      const answer = {
+        deployment,
+        notes: [`${name} returns to release ${earlier.number}, as release ${release.number}`, ...values.notes],
+      };
       return { events: [...values.events, ...resized, DeploymentRequested.of(deployment, request), ...jobs], answer };
     }),
   ),

@@ -10,7 +10,7 @@ import { whole } from "../release/rollout.ts";
 import { routeAddresses } from "../routing/addresses.ts";
 import { isConfirmed } from "../routing/confirmation.ts";
 import { routings } from "../routing/state.ts";
-import { preparationDeadline, findBlocker, isPreparedByNodes, preparationText } from "./candidate-health.ts";
+import { describeFailedStart, preparationDeadline, findBlocker, isPreparedByNodes, preparationText } from "./candidate-health.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
@@ -181,7 +181,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
     ...(stop !== undefined && { reason: `it waits for ${stop.waitsFor}` }),
     ...(stop?.needsPerson === true && { waitsForStart: true }),
-    ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
+    ...(state === "preparing" && candidate !== undefined && { reason: explainPreparation(world, candidate, deployment, now) }),
     ...(state === "preparing" && candidate !== undefined && showProving(world, service, sides)),
     ...(suspension && mayRetry(deployment.row, now) && { until: suspension.retriesUntil }),
     ...((state === "rolling-back" || isWithheld(deployment.row)) && candidate !== undefined && { split: sides.split ?? 0 }),
@@ -194,6 +194,12 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
   };
+}
+
+function explainPreparation(world: World, candidate: Side, { row }: Deployment, now: number): string {
+  const progress = preparationText(world, candidate, now);
+  const failedStart = describeFailedStart(candidate, row);
+  return failedStart === undefined ? progress : `${progress}; ${failedStart}`;
 }
 
 /** For a candidate whose instances are all ready: what it still waits for, and where it serves meanwhile. */

@@ -26,7 +26,8 @@ export interface DefinitionChange {
   readonly explanation: Explanation;
 }
 
-export const correctBlueprint = "correct the blueprint, and deploy it again";
+/** The rows do not say whether a blueprint was converted from a Compose file. */
+export const correctBlueprint = "correct the Compose file or blueprint, and deploy it again";
 
 type Remedy = Pick<Explanation, "undo" | "next">;
 

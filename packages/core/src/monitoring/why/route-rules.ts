@@ -174,7 +174,7 @@ const narrowedAllowList: Rule<Routed> = ({ service, routes }, inquiry) => {
     const refusal = `${routeText(route)} ${isHttp(route) ? "answers 403 to" : "refuses"} every visitor from outside ${allow.join(", ")}`;
     const what = dropped === undefined ? "gave that route an allow list" : `took ${dropped.join(", ")} off its allow list`;
     const cause = change(inquiry, link(thing, `a deployment of ${fullNameOf(inquiry.world, service)} ${what}`, origin), origin);
-    const next = "if that is not meant, correct `allow` in the blueprint, and deploy it";
+    const next = "if that is not meant, correct `allow` in the Compose file or blueprint, and deploy it";
     return because(link(thing, refusal, start), { next, ...cause }, "mild");
   }
   return undefined;
@@ -314,5 +314,5 @@ export function explainLostRoute(host: string, inquiry: Inquiry): Explanation | 
     .of(workTopic(id), DeploymentRequested, ServiceRemovalOrdered)
     .some(({ index }) => index > ending.index);
   const cause = change(inquiry, link(thing, what, ending), ending, isOvertaken ? undefined : undo);
-  return because(symptom, { next: "add the route to a blueprint, and deploy it", ...cause });
+  return because(symptom, { next: "add the route to a Compose file or blueprint, and deploy it", ...cause });
 }

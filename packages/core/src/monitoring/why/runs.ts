@@ -38,8 +38,9 @@ export const steadyMs = 60_000;
 const brieflyMs = 5_000;
 const longerFactor = 3;
 
-/** What a node says in an ordinary start or restart. */
-const harmlessMessages = /^(?:|a restart was ordered|its init runs|it waits for an earlier placement to end)$/;
+/** What a node says in an ordinary start or restart. The log also holds the words of older agents. */
+const harmlessMessages =
+  /^(?:|a restart was ordered|its init runs|it waits for (?:the old instance|an earlier placement) to end)$/;
 
 export function isFailure({ phase, health, message }: PlacementReport): boolean {
   if (phase === "failed" || phase === "refused" || (phase === "running" && health === "unhealthy")) return true;

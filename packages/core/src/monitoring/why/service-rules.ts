@@ -164,7 +164,7 @@ export function explainTakenBack(deployment: Deployment, inquiry: Inquiry): Expl
   const title = `release ${row.release.number} of ${fullNameOf(world, serviceOf(id))}`;
   const symptom = link(
     `deployment/${id}`,
-    `${title} ${row.state === "failed" ? "has failed" : "was taken back"}: ${row.reason}`,
+    `${title} ${row.state === "failed" ? "has failed" : "was rolled back"}: ${row.reason}`,
     turn,
   );
   const lastLines = findDeploymentLines(world, deployment);

@@ -78,7 +78,9 @@ describe.each([
     await deploy("B");
     await deploy("C");
     const before = runs();
-    expect(revert("web", { to: 1 })).toMatchObject({ answer: { notes: [`the secret ${path} gets its earlier value again`] } });
+    expect(revert("web", { to: 1 })).toMatchObject({
+      answer: { notes: ["shop/web returns to release 1, as release 4", `the secret ${path} gets its earlier value again`] },
+    });
     await pass();
     expect(value()).toBe("A");
     expect(runs()).not.toEqual(before);
@@ -100,7 +102,9 @@ it("a refused deployment changes no value, and one that replaces another keeps t
 it("a value of two services goes back only with both", async () => {
   const { deploy, revert, pass, value } = await open(service("web") + service("worker"));
   await deploy("B");
-  expect(revert("web")).toMatchObject({ answer: { notes: [expect.stringContaining("a service that is not rolled back")] } });
+  expect(revert("web")).toMatchObject({
+    answer: { notes: [expect.any(String), expect.stringContaining("a service that is not rolled back")] },
+  });
   await pass();
   expect(value()).toBe("B");
   await deploy("C");
@@ -114,7 +118,9 @@ it("a rollback never brings back a value that was replaced by hand", async () =>
   await deploy("B");
   site.must("SetSecret", path, { sealed: sealedSample("H") });
   await pass();
-  expect(revert("web")).toMatchObject({ answer: { notes: [expect.stringContaining("changed apart from a release")] } });
+  expect(revert("web")).toMatchObject({
+    answer: { notes: [expect.any(String), expect.stringContaining("changed apart from a release")] },
+  });
   expect(value()).toBe("H");
 });
 

@@ -81,3 +81,16 @@ it("a failing health check is not called a crash", async () => {
   await site.pass();
   expect(site.deployment("web.2").reason).toBe("web-r2.0 was restarted twice: its health check failed: status 500");
 });
+
+it("a release that cannot start says why from its first attempt on, until an attempt runs", async () => {
+  const single = (release: number): string => serviceText(release).replace("instances = 4", "instances = 1");
+  const site = await servingSite(single(1));
+  site.reportOf = ({ row }) => (row.workload === "web-r2" ? { phase: "starting" } : {});
+  site.must("DeployApplication", "shop", site.command(single(2)));
+  await site.pass();
+  site.report("web-r2", { phase: "refused", message: "`/app/webb` not found" });
+  expect(site.deployment("web.2").reason).toMatch(/; web-r2.0 could not be started \(attempt 1 of 3\): `\/app\/webb` not found$/);
+  site.reportOf = ({ row }) => (row.workload === "web-r2" ? { health: "unknown" } : {});
+  await site.pass(15_000);
+  expect(site.deployment("web.2").reason).toBe("0 of 1 ready");
+});

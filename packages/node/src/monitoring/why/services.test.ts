@@ -52,7 +52,7 @@ describe("a service", () => {
     expect((await site.ask("service/shop/edge")).subject).toBe("service/shop/edge");
   });
 
-  it("names the release that does not get ready, and then that it was taken back", async () => {
+  it("names the release that does not get ready, and then that it was rolled back", async () => {
     const site = await serving();
     site.failing.set("web-r2", unready("status 404"));
     await site.deploy(serviceText(1, 'readiness = { path = "/helth" }'));
@@ -61,7 +61,7 @@ describe("a service", () => {
     );
     await site.pass(310_000);
     expect(await site.chain("shop")).toMatch(
-      /^release 2 of shop\/web was taken back: .*\nbecause release 2 .*\nby ops\n\(change\)$/,
+      /^release 2 of shop\/web was rolled back: .*\nbecause release 2 .*\nby ops\n\(change\)$/,
     );
   });
 

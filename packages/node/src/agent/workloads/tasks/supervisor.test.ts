@@ -252,10 +252,20 @@ describe("orders", () => {
     expect([node.runs(), node.runs("b"), node.report("b")?.message]).toEqual([
       true,
       false,
-      "it waits for an earlier placement to end",
+      "it waits for the old instance to end",
     ]);
     await pass(5_000);
     expect([node.runs(), node.runs("b")]).toEqual([false, true]);
+  });
+
+  it("no longer blame the old instance for a slow start once it has ended", async () => {
+    const template = { volumes: [{ name: "data", path: "d", sizeBytes: 1, driver: "folder" }] } as const;
+    await node.show(placed(template));
+    node.launch = forEver;
+    await node.show({ "placement/a": { wanted: "ended" }, "placement/b": assignmentOf(template, { index: 9 }) });
+    expect(node.report("b")?.message).toBe("it waits for the old instance to end");
+    await pass(15_000);
+    expect(node.report("b")).toMatchObject({ phase: "starting", message: "" });
   });
 
   it("stop a task on a full disk, and report that only once it is stored", async () => {

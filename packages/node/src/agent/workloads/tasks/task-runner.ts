@@ -29,6 +29,7 @@ import { TaskState } from "./task-state.ts";
 import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 
 export const retryMs = 5_000;
+const waitsForOldInstance = "it waits for the old instance to end";
 
 export class TaskRunner {
   readonly #ports: WorkPorts;
@@ -158,7 +159,7 @@ export class TaskRunner {
     if (beforePreparation !== undefined) return beforePreparation;
 
     const { task, stage } = this.#state.record;
-    if (task === null || stage === "new") return () => this.#starter.prepare(assignment);
+    if (task === null || stage === "new") return () => this.#prepare(assignment);
 
     return (
       this.#takeUpNewRun(task, assignment) ??
@@ -174,7 +175,13 @@ export class TaskRunner {
   #waitForEarlierPlacement(assignment: Assignment): Step | undefined {
     if (!this.#node.isBlocked(this.#state.record.id, assignment)) return undefined;
     const fault = this.#node.earlierFault?.(assignment);
-    return () => this.#state.report({ message: `it waits for an earlier placement to end${fault ? `: ${fault}` : ""}` });
+    return () => this.#state.report({ message: `${waitsForOldInstance}${fault ? `: ${fault}` : ""}` });
+  }
+
+  /** A wait that is over must not stay in the report, where it would seem to be the cause of a slow start. */
+  #prepare(assignment: NodeAssignment): Promise<void> {
+    if (this.#state.record.report.message.startsWith(waitsForOldInstance)) this.#state.report({ message: "" });
+    return this.#starter.prepare(assignment);
   }
 
   /** Another machine with the same disk may be running the task. A task that this process has seen running here is restarted all the same. */

@@ -18,7 +18,17 @@ import { startMsMax, type Engine } from "./engine.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { natName, Networks } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
-import { bindOption, commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
+import {
+  bindOption,
+  commonOptions,
+  containerName,
+  limitOptions,
+  pidFile,
+  podman,
+  taskArguments,
+  taskOptions,
+  withoutContainerId,
+} from "./podman.ts";
 import { amendNetavark } from "./amend-netavark.ts";
 import { levelOptions } from "./selinux-level.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
@@ -172,7 +182,8 @@ export class PodmanEngine implements Engine {
     if (this.pidOf(task) !== null) return;
     await this.#launcher.stop(task, null, 1_000);
     this.#networks.forget();
-    throw new Error(`podman cannot start a container: ${waitedMs() < startMsMax ? lastLogLines(task) : "it took too long"}`);
+    const why = waitedMs() < startMsMax ? withoutContainerId(lastLogLines(task)) : "it took too long";
+    throw new Error(`podman cannot start a container: ${why}`);
   }
 
   /** The node's own `true` in a container like any other. It needs no image. */

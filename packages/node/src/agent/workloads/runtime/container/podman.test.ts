@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import type { Task } from "../runtime.ts";
 import { dataDirOf, noInputs, taskOf } from "../testing/task.ts";
 import { assetPath, prepareAssets } from "./assets.ts";
-import { taskArguments, taskOptions } from "./podman.ts";
+import { taskArguments, taskOptions, withoutContainerId } from "./podman.ts";
 
 function containerOf(template: Partial<Task["template"]>): Task {
   const task = taskOf({ kind: "container", command: [], ...template });
@@ -66,4 +66,9 @@ it("assets are read-only copies, with a place for what is mounted inside them", 
   expect([statSync(file).mode & 0o777, readFileSync(file).equals(readFileSync(archive))]).toEqual([0o755, true]);
   expect(taskOptions(task, noInputs).at(-1)).toMatch(/site.tar",ro=true,relabel=private,U=true$/);
   expect(taskOptions(task, noInputs)).toContain(`--mount=type=bind,"source=${folder}","target=/www",ro=true,relabel=private`);
+});
+
+it("the cause of a failed start comes without the container's id", () => {
+  const cause = "crun: executable file `/app/webb` not found in $PATH";
+  expect(withoutContainerId(`unable to start container ${"eb".repeat(32)}: ${cause}`)).toBe(cause);
 });

@@ -105,3 +105,6 @@ export function bindOption({ source, path, isReadOnly, isPrivate, isCommon, isGi
   ];
   return ["--mount=type=bind", csvField(`source=${source}`), csvField(`target=${path}`), ...options.flat()].join(",");
 }
+
+/** podman puts the container's id before the cause of a failed start. The id means nothing to the user. */
+export const withoutContainerId = (error: string): string => error.replace(/unable to start container "?[0-9a-f]{64}"?: /, "");

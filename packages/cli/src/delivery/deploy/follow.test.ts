@@ -1,0 +1,75 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { exit, type Failure } from "../../base/terminal/failure.ts";
+import { followToConclusion, requireServing, type Following } from "./follow.ts";
+
+const completed = {
+  id: "web.4",
+  fullName: "notes/web.4",
+  service: "web",
+  workload: "web",
+  state: "completed",
+  steps: [{}],
+  reason: "",
+  from: 2,
+  rollsBackAt: null,
+};
+const running = {
+  name: "web",
+  fullName: "notes/web",
+  state: "running",
+  release: 2,
+  ready: 1,
+  routes: [{}],
+  addresses: ["http://notes.example.com/"],
+};
+const errors = {
+  id: "web",
+  name: "notes/web",
+  why: "it answers with errors",
+  outlook: "failing",
+  command: "aether why notes/web",
+};
+
+/** `deploy --wait` at a cluster that gives these answers. */
+async function deploy(deployment: object, service: object, outages: readonly object[] = []) {
+  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const api = {
+    call: async (_method: string, path: string) => {
+      if (path.includes("serving")) return { state: outages.length === 0 ? "serves" : "down", outages };
+      if (path.includes("deployments")) return deployment;
+      return path.includes("app-services") ? service : null;
+    },
+  };
+  let stdout = "";
+  const shell = { out: (text: string) => (stdout += text), err: () => undefined };
+  const call = { switched: () => false, duration: () => undefined };
+  const following = { connection: { api }, call, shell } as unknown as Following;
+  const ended = followToConclusion(following, ["web.4"], "end", {}, (all) => requireServing(following, ["web"], all)).then(
+    (code) => ({ code }),
+    ({ code, message, hint }: Failure) => ({ code, message, hint }),
+  );
+  await vi.runAllTimersAsync();
+  return { ...(await ended), stdout };
+}
+
+it("a release that serves ends with its address", async () => {
+  expect(await deploy(completed, running)).toEqual({ code: exit.done, stdout: "web.4 is complete\nhttp://notes.example.com/\n" });
+});
+
+it("a release that fails its visitors ends without its address, and with the way back", async () => {
+  expect(await deploy(completed, running, [errors])).toEqual({
+    code: exit.notReady,
+    message: "it is deployed, but notes/web fails",
+    hint: "see: aether why notes/web; to go back: aether app rollback notes/web",
+    stdout: "web.4 is complete\n",
+  });
+});
+
+it("a rollback says that the earlier release serves again, but only if it does", async () => {
+  const rolledBack = { ...completed, state: "rolled-back" };
+  expect(await deploy(rolledBack, running)).toMatchObject({
+    message: "web.4 was rolled back\nrelease 2 of notes/web serves again",
+  });
+  expect(await deploy(rolledBack, { ...running, state: "degraded" })).toMatchObject({ message: "web.4 was rolled back" });
+});
