@@ -154,7 +154,10 @@ describe("a revert", () => {
     await m.order("RevertVm", "pc.0.one");
     await report(m, { staged: true });
     await report(m, { outcome: { fault: "the disk is broken" } });
-    expect([m.events("PlacementMade").length, m.why("pc")?.join()]).toEqual([1, expect.stringContaining("restore pc.0 --snapshot one")]);
+    expect([m.events("PlacementMade").length, m.why("pc")?.join()]).toEqual([
+      1,
+      expect.stringContaining("restore pc.0 --snapshot one"),
+    ]);
     expect(refusal(m, "TakeVmSnapshot", "pc.0.two")).toContain("being reverted");
     await m.order("RevertVm", "pc.0.one");
     await report(m, { staged: true });
