@@ -18,10 +18,11 @@ export function hasOnlyEmptyVolumes(world: World, spec: WorkloadSpec, row: Place
   if (template === undefined || template.volumes.length === 0 || row.workloadType !== "service") return false;
   if (row.singleton === true || isExclusiveWithoutVolumes(spec) || isExclusiveWithoutVolumes({ ...spec, template })) return false;
   // Only the renewal of a volume makes the placement give it up, so the next placement must have them all.
-  const idsOf = (entries: typeof template.volumes) => new Set(entries.map((entry) => volumeIdOf(row.workload, row.slot, entry)));
+  const idsOf = (entries: typeof template.volumes) => entries.map((entry) => volumeIdOf(row.workload, row.slot, entry));
   const ids = idsOf(template.volumes);
-  if (!ids.isSubsetOf(idsOf(spec.template.volumes))) return false;
-  return ids.values().every((id) => {
+  const nextIds = idsOf(spec.template.volumes);
+  if (!ids.every((id) => nextIds.includes(id))) return false;
+  return ids.every((id) => {
     const volume = world.get(volumes, id);
     return volume !== undefined && mayLeaveBehind(world, volume);
   });
