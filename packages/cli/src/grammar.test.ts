@@ -45,15 +45,9 @@ describe("the grammar", () => {
     const others = /^(?:ls|get|describe|info|view|delete|del|rm|unset|drop|trigger|new|update|edit|put|abort)$/;
     // `show` describes a thing, and must never print a secret's value.
     expect(names(shown.filter(({ path }) => others.test(path.at(-1) ?? "")))).toEqual(["secret get"]);
-    // Many things are shown by NOUN list. `close-ports` and `rotate-keys` are verbs with their objects, and `known-hosts` is ssh's file.
+    // Many things are shown by NOUN list. `rotate-keys` is a verb with its object, and `known-hosts` is ssh's file.
     const plural = shown.filter(({ path }) => path.length > 1 && isPlural(path.at(-1)) && path.at(-1) !== "logs");
-    expect(names(plural)).toEqual([
-      "cloud orphans",
-      "cluster close-ports",
-      "fence levels",
-      "network rotate-keys",
-      "node known-hosts",
-    ]);
+    expect(names(plural)).toEqual(["cloud orphans", "fence levels", "network rotate-keys", "node known-hosts"]);
   });
 
   it("has one flag for one thing", () => {

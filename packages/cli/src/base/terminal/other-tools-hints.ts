@@ -26,6 +26,7 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["rollout cancel", meant("aether operation cancel")],
   ["app cancel, app abort", meant("aether deploy rollback")],
   ["alert threshold set", meant("aether thresholds set METRIC VALUE")],
+  ["cluster close-ports", meant("aether cluster protect")],
   ["thresholds list", meant("aether alert threshold list")],
   ["thresholds remove, thresholds unset", meant("aether alert threshold remove METRIC")],
   ["rollout undo, revert, job revert", meant("aether app rollback NAME")],

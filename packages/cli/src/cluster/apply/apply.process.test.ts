@@ -133,17 +133,6 @@ describe("aether cluster apply", () => {
     expect(await apply().ended).toMatchObject({ code: exit.done, stdout: expect.stringMatching(/restarted n., n., n./) });
   });
 
-  it("keeps the ports closed that close-ports has closed, although the file does not say so", async () => {
-    const unasked = await operator.run("cluster", "close-ports");
-    expect([unasked.code, unasked.stderr]).toEqual([exit.rejected, expect.stringContaining("--yes")]);
-    const closed = await operator.run("cluster", "close-ports", "--yes", "-o", "json");
-    expect(JSON.parse(closed.stdout)).toMatchObject({ name: "apply", changed: true });
-    expect((await ask<ClusterAnswer>("/v1/cluster")).configuration).toMatchObject({ network: { private_ports: true } });
-    expect((await operator.run("cluster", "close-ports")).stdout).toContain("are private already");
-    const compared = await operator.run("cluster", "apply", changed, "--dry-run");
-    expect([compared.code, compared.stdout]).toEqual([exit.done, expect.not.stringContaining("network")]);
-  });
-
   it("lets the members run workloads, without which a deployment is refused at once", async () => {
     await operator.run("init", join(operator.folder, "app"));
     expect(await operator.run("deploy", join(operator.folder, "app/blueprint.toml"))).toMatchObject({

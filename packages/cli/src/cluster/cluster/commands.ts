@@ -104,19 +104,6 @@ export const clusterCommands: readonly CommandSpec[] = [
     load: () => import("../apply/protect.ts"),
   },
   {
-    path: ["cluster", "close-ports"],
-    summary: "Let only nodes reach workloads' automatically chosen ports",
-    about:
-      "Sets [network] private_ports, as a new cluster has it, and nothing else.\n" +
-      "Nothing restarts. Routes and ports with `host` stay public. Agents\n" +
-      "need root and nftables. See docs/guides/workloads/private-ports.md.",
-    examples: [{ line: "aether cluster close-ports", about: "asks, then closes them" }],
-    args: [],
-    flags: [{ name: "yes", short: "y", kind: "switch", about: "do not ask" }],
-    outputs: tableAndJson,
-    load: () => import("../apply/close-ports.ts"),
-  },
-  {
     path: ["cluster", "status"],
     summary: "Show the members, the leader and the quorum",
     about: "Asks each member directly, so it shows members that are down or disagree. Exits\nwith 5 if there is no quorum.",

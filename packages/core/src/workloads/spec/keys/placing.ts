@@ -87,7 +87,7 @@ const portKeys = {
       is.truth,
       "true",
       "false with `host`; else the cluster's `[network] private_ports`",
-      "Whether [only the cluster's nodes](../guides/workloads/private-ports.md) reach the port.",
+      "Whether [only the cluster's nodes](../guides/network/private-network.md#modes) reach the port.",
     ),
     stored: field("private", optional(Schema.Boolean)),
     tenants: free,
