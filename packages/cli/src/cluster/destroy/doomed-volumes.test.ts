@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
-import { confirmDestruction, findDoomedVolumes, toStake } from "./doomed-volumes.ts";
+import { confirmDestruction, findDoomedVolumes, mayHoldData, toStake } from "./doomed-volumes.ts";
 
 const volume = { id: "db.0.data", node: "a1", sizeBytes: 1, leftovers: [] };
 const backup = { id: "b359aec7", at: 5, bytes: 1, consistency: "frozen" } as const;
@@ -18,6 +18,16 @@ it.for([{ isIncomplete: true }, { isOfDeletedVolume: true }] as const)("a backup
 it("data that a node has set aside needs consent, whatever backups the volume has", () => {
   const leftovers = [{ node: "a2", folders: ["db.0.data@aside-1"] }];
   expect(toStake({ ...volume, leftovers }, { backups: [backup] })).toMatchObject({ needsConsent: true, lastBackupAt: 5 });
+});
+
+it("an empty volume of an image is at stake only if a node may have data of it", () => {
+  const empty = { ...volume, isEmpty: true } as const;
+  const leftovers = [{ node: "a2", folders: null }];
+  expect([empty, { ...empty, isUnreported: true } as const, { ...empty, leftovers }].map(mayHoldData)).toEqual([
+    false,
+    true,
+    true,
+  ]);
 });
 
 const shell = { home: "/nonexistent", inIsTerminal: false, err: () => undefined } as unknown as Shell;

@@ -59,7 +59,7 @@ export async function findDoomedVolumes(
 async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, stale: boolean): Promise<DoomedVolumes> {
   const { items: volumes } = await allItems(api, volumesRoute, { stale, timeoutMs });
   // Cloud disks stay without a consent of their own (cloud/doomed-disks.ts).
-  const onMachines = volumes.filter(({ driver, lost }) => !isOnCloudDisk(driver) && lost === undefined);
+  const onMachines = volumes.filter(mayHoldData).filter(({ driver, lost }) => !isOnCloudDisk(driver) && lost === undefined);
   const doomed = onMachines.filter(
     ({ driver, deleting }) => !deleting && (!isShared(driver) || (!isExport(driver) && erasesShared === true)),
   );
@@ -73,6 +73,10 @@ async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, 
     withDataSetAside: doomed.filter(hasDataSetAside).map(({ id, fullName = id }) => fullName),
   };
 }
+
+/** Exported for its test. */
+export const mayHoldData = (volume: Pick<VolumeShown, "isEmpty" | "isUnreported" | "leftovers">): boolean =>
+  volume.isEmpty !== true || volume.isUnreported === true || hasDataSetAside(volume);
 
 /** A node that has not reported its folders may have some. */
 const hasDataSetAside = ({ leftovers }: Pick<VolumeShown, "leftovers">): boolean =>

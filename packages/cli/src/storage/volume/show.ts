@@ -51,7 +51,7 @@ export const run: Run = (call, shell) =>
       readers: volume.readers?.join(", ") ?? "",
       size: `${volumeSizeText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
       limit: sizeBytes > 0 && hasFilesOnNode(driver) && volume.isLimited !== true ? "none; a raised size becomes one" : "",
-      used: volume.isEmpty === true ? "only the image's files, so it ties its instance to no node" : (usageText(volume) ?? ""),
+      used: volume.isEmpty === true ? describeEmpty(volume) : (usageText(volume) ?? ""),
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",
@@ -146,3 +146,6 @@ function replicationFacts(
     next,
   };
 }
+
+const describeEmpty = ({ isUnreported, node }: VolumeShown): string =>
+  `only the image's files${isUnreported === true ? ` when ${node} last reported` : ""}, so it ties its instance to no node`;

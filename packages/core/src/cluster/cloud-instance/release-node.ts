@@ -10,7 +10,7 @@ import { isProvided } from "../fence-levels/effective-levels.ts";
 import { NodeDrainCancelled } from "../member/events.ts";
 import { members } from "../member/state.ts";
 import type { CloudInstanceRow } from "./state.ts";
-import { VolumeLost } from "../../storage/volume/events.ts";
+import { VolumeLeftoversReported, VolumeLost } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { supports } from "../cluster/state.ts";
 
@@ -24,10 +24,12 @@ export function releaseNode(world: World, machine: CloudInstanceRow): readonly D
 /** For the entry that proves the node's machine deleted. Synchronous copies record their own hosts. */
 export function recordLostVolumes(world: World, node: string): readonly DomainEvent[] {
   if (!supports(world, "lostVolumes") || !isProvided(world, node)) return [];
-  return world
-    .by(volumes, "kept", node)
-    .filter(({ row }) => row.used && row.lost === undefined && row.drbd === undefined)
-    .map(({ id }) => VolumeLost.of(id, {}));
+  const held = world.by(volumes, "kept", node).filter(({ row }) => row.used && row.lost === undefined && row.drbd === undefined);
+  const left = world.by(volumes, "view", node).filter(({ row }) => row.leftEmptyOn?.includes(node) === true);
+  return [
+    ...held.map(({ id }) => VolumeLost.of(id, {})),
+    ...left.map(({ id }) => VolumeLeftoversReported.of(id, { node, folders: [] })),
+  ];
 }
 
 /** The placements must end now: no fence can prove anything about this host once another has its name. */

@@ -37,6 +37,7 @@ const VolumeAtStake = Schema.Struct({
   renameHint: Schema.optionalKey(Text),
   copiesOn: Schema.optionalKey(Texts),
   isSetAside: Schema.optionalKey(Schema.Boolean),
+  isUnreported: Schema.optionalKey(Schema.Boolean),
   backups: Schema.optionalKey(Schema.Struct({ reason: Text, count: Count, oldestAt: Count })),
 });
 

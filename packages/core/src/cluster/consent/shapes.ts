@@ -36,6 +36,8 @@ export interface VolumeAtStake {
   readonly copiesOn?: readonly string[];
   /** Of a disk that is given up: the volume goes on elsewhere, and only the data that a failover has left on `node` is deleted. */
   readonly isSetAside?: boolean;
+  /** With `isSetAside`: the volume was empty when `node` last reported, so there may be no such data. */
+  readonly isUnreported?: boolean;
   /** Of `loses-backups`: why, and the backups that it has now. */
   readonly backups?: { readonly reason: string; readonly count: number; readonly oldestAt: number };
 }

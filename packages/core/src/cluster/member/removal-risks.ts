@@ -6,6 +6,7 @@ import { isKnownEmpty, listLiveWriters, type Volume, volumes } from "../../stora
 import { isActive, placements } from "../../workloads/placement/state.ts";
 import { hasDataFolder, workloads } from "../../workloads/workload/state.ts";
 import { isLastCurrent } from "../../storage/drbd/state.ts";
+import { listLastWriters } from "./unreported-volumes.ts";
 
 /** The node's own volumes that may hold data when it goes. An empty one counts while its instance may yet stop in order, and save to it. */
 export function listVolumesAtRisk(world: World, node: string): readonly Volume[] {
@@ -25,12 +26,12 @@ export function volumesOn(world: World, node: string): readonly string[] {
   return [...listVolumesAtRisk(world, node).filter(({ row }) => row.lost === undefined), ...orphans].map(({ id }) => id);
 }
 
-/** The volumes that have failed over from this node. Only its disk has their last writes before that. */
+/** The volumes that go on without this node, and whose last writes there may be only on its disk. */
 export function failedOverVolumesOn(world: World, node: string): readonly string[] {
   if (world.count(volumes) === 0) return [];
   const left = world
     .by(volumes, "view", node)
-    .filter(({ row }) => row.wanted === "kept" && row.failedOverFrom?.includes(node) === true);
+    .filter((volume) => volume.row.wanted === "kept" && listLastWriters(world, volume).includes(node));
   return left.map(({ id }) => id);
 }
 

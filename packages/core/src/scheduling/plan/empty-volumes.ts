@@ -2,14 +2,19 @@
 import type { World } from "../../kernel/world.ts";
 import { allCopyHolders, openMoveOf } from "../../migration/volume/state.ts";
 import { isKnownEmpty, volumes, type Volume } from "../../storage/volume/state.ts";
+import { needsNode } from "../../workloads/capacity/volume-growth.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { isExclusive } from "../../workloads/placement/instances.ts";
 import type { PlacementRow } from "../../workloads/placement/state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { volumeIdOf } from "../../workloads/spec/storage.ts";
 
+/** An auction asks all nodes for the same room. So a volume with a size stays where it has its room, while that node takes work. */
+export const tiesInstance = (world: World, volume: Volume): boolean =>
+  !mayLeaveBehind(world, volume) || (volume.row.sizeBytes > 0 && !needsNode(world, volume.row));
+
 /** A migration deletes its copies by the volume's id, and would take a new volume on their node for one. */
-export const mayLeaveBehind = (world: World, { id, row }: Volume): boolean =>
+const mayLeaveBehind = (world: World, { id, row }: Volume): boolean =>
   isKnownEmpty(world, row) && openMoveOf(world, id) === undefined && allCopyHolders(world, id).length === 0;
 
 /** Whether the placement is exclusive only for volumes that it may leave behind. If its node is lost, it is replaced without a fence. */

@@ -36,7 +36,7 @@ import { requestOfInstance, type DiskRequest } from "../../storage/cloud-disk/al
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { explainDiskWait } from "../../storage/cloud-disk/show.ts";
 import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
-import { hasOnlyEmptyVolumes, isExclusiveWithoutVolumes, mayLeaveBehind } from "./empty-volumes.ts";
+import { hasOnlyEmptyVolumes, isExclusiveWithoutVolumes, tiesInstance } from "./empty-volumes.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -131,7 +131,7 @@ export function findPendingInstance(
     };
 
   const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
-  const tying = volumesOf(world, id, slot, spec.template.volumes).filter((volume) => !mayLeaveBehind(world, volume));
+  const tying = volumesOf(world, id, slot, spec.template.volumes).filter((volume) => tiesInstance(world, volume));
   const { node, group, fileHolders, obstacle } = locateWithFiles(world, workload, spec, instance, tying.map(located), successor);
   if (obstacle !== null) return obstacle;
   const needs = group === undefined ? [] : [...needsOfGroup(world, group)];

@@ -10,6 +10,7 @@ import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
+import { listLastWriters } from "../../cluster/member/unreported-volumes.ts";
 import { describeVolume, fullNameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
 import { nameManyVolumes } from "../../workloads/names/resolve.ts";
 import { hasData, isKnownEmpty, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
@@ -131,7 +132,7 @@ function findDeleted({ before, after, nameVolume }: Comparison, ids: ReadonlySet
   return [...ids].flatMap((id) => {
     const volume = before.get(volumes, id);
     if (volume === undefined || isDoomed(before, id) || !isDoomed(after, id)) return [];
-    if (isKnownEmpty(before, volume.row)) return [];
+    if (isKnownEmpty(before, volume.row) && listLastWriters(before, volume).length === 0) return [];
     return describeVolume(before, volume, "deleted", nameVolume);
   });
 }

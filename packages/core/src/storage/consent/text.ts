@@ -22,6 +22,8 @@ export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] =>
 export function formatVolumeAtStake(stake: VolumeAtStake): string {
   const { owner, insteadOfName = stake.insteadOf, backups } = stake;
   const name = nameOfStake(stake);
+  if (stake.isUnreported === true)
+    return `volume ${name} was empty when ${stake.node} last reported; whatever was written there since is deleted`;
   if (stake.isSetAside === true)
     return `the last writes to volume ${name} before its failover are deleted; only ${stake.node} has them`;
   if (backups !== undefined)
@@ -63,6 +65,7 @@ export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
   if (volumes.some(({ effect }) => effect === "loses-backups"))
     return ["to keep the backups, leave the rules and the schedule as they were, or write keep_all = true"];
   const aside = volumes.find(({ isSetAside }) => isSetAside === true);
+  if (aside?.isUnreported === true) return [`or start ${aside.node} again, so that it reports what it has`];
   if (aside !== undefined)
     return [`or take what you need from ${aside.node}, and delete the folder there: aether volume show ${nameOfStake(aside)}`];
   const renameHint = volumes.find((each) => each.renameHint !== undefined)?.renameHint;

@@ -1,5 +1,6 @@
 /** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
 import { listVolumesAtRisk, failedOverVolumesOn, volumesOn } from "../../cluster/member/removal-risks.ts";
+import { awaitsReportOf, listLastWriters } from "../../cluster/member/unreported-volumes.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -58,7 +59,7 @@ export function describeVolume(
     volume: id,
     ...fullNameOfStake(nameVolume, id),
     effect,
-    needsConsent: row.used,
+    needsConsent: row.used || listLastWriters(world, volume).length > 0,
     node: row.node === unbound ? null : row.node,
     sizeBytes: row.sizeBytes,
     usedBytes: usedBytesOf(world, volume),
@@ -92,6 +93,11 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
   const setAside = failedOverVolumesOn(world, node)
     .filter((id) => whole.every(({ volume }) => volume !== id))
     .flatMap((id) => world.get(volumes, id) ?? [])
-    .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node, isSetAside: true }));
+    .map((volume) => ({
+      ...describeVolume(world, volume, "deleted", nameVolume),
+      node,
+      isSetAside: true,
+      ...(awaitsReportOf(world, volume, node) && { isUnreported: true }),
+    }));
   return { volumes: [...whole, ...setAside], serving: names.map((name) => ({ name, stops: true, routes: [] })) };
 }

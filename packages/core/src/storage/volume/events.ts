@@ -37,11 +37,14 @@ export const VolumeFoundEmpty = defineEvent({
 });
 /** It has or may get data, and is an ordinary volume from now on. */
 export const VolumeWatchEnded = defineEvent({ type: "VolumeWatchEnded", level: levelFor("emptyVolumes"), fields: {} });
-/** It was empty, and begins anew on this node. The former node sets aside what has been written there after all. */
+/**
+ * It was empty, and begins anew on this node. The former node sets aside what has been written there after all.
+ * `isUnreported`: that node was out of contact, so it may have such data.
+ */
 export const VolumeRenewed = defineEvent({
   type: "VolumeRenewed",
   level: levelFor("emptyVolumes"),
-  fields: { node: NodeName, generation: Index },
+  fields: { node: NodeName, generation: Index, isUnreported: Schema.optionalKey(Schema.Literal(true)) },
 });
 export const VolumeDeletionOrdered = defineEvent({ type: "VolumeDeletionOrdered", fields: {} });
 export const VolumeDeleted = defineEvent({ type: "VolumeDeleted", fields: {} });

@@ -5,13 +5,12 @@ import type { VolumeRow } from "./row.ts";
 export const leftoversMax = 16;
 
 export function withReportedLeftovers(row: VolumeRow, node: string, folders: readonly string[]): VolumeRow {
-  const reported = { ...row, leftovers: leftoversWith(row, node, folders) };
+  const leftEmptyOn = row.leftEmptyOn?.filter((other) => other !== node);
+  const reported = { ...row, leftovers: leftoversWith(row, node, folders), ...(leftEmptyOn && { leftEmptyOn }) };
   const hasAside = folders.some((folder) => asideTimeOf(folder) !== undefined);
-  if (row.leftEmptyOn?.includes(node) === true) {
-    // What was written there after all is the only copy, like the last writes before a failover.
-    const failedOverFrom = [...new Set(row.failedOverFrom).add(node)].slice(-leftoversMax);
-    return { ...reported, leftEmptyOn: row.leftEmptyOn.filter((other) => other !== node), ...(hasAside && { failedOverFrom }) };
-  }
+  // What was written to a volume that was taken for empty is the only copy, like the last writes before a failover.
+  if (hasAside && row.isWatched === true)
+    return { ...reported, failedOverFrom: [...new Set(row.failedOverFrom).add(node)].slice(-leftoversMax) };
   if (row.failedOverFrom === undefined || hasAside) return reported;
   return { ...reported, failedOverFrom: row.failedOverFrom.filter((other) => other !== node) };
 }

@@ -26,14 +26,21 @@ export const withoutEmpty = ({ empty: _empty, ...row }: VolumeRow): VolumeRow =>
 export const withoutWatch = ({ isWatched: _isWatched, ...row }: VolumeRow): VolumeRow => withoutEmpty(row);
 
 /** On another node it counts as a promotion, so that a recovery which loses this entry still finds the data that it gets there. */
-function renewed(row: VolumeRow, { node, generation }: typeof VolumeRenewed.Type, { index, at }: EventContext): VolumeRow {
+function renewed(row: VolumeRow, event: typeof VolumeRenewed.Type, { index, at }: EventContext): VolumeRow {
+  const { node, generation } = event;
   const epoch = { generation, index };
-  const fresh = { ...withoutEmpty(row), node, index, used: false, madeAt: epoch };
+  const fresh = { ...withoutEmpty(row), node, index, used: false };
+  // A host that has joined again goes on with its folder, and one without a folder makes it.
   if (node === row.node) return fresh;
+  const withFormerNode = (nodes: readonly string[] | undefined) => [...new Set(nodes).add(row.node)].slice(-leftoversMax);
   return {
     ...fresh,
+    madeAt: epoch,
     promoted: { epoch, from: row.node, at, lossMs: null },
     leftovers: leftoversWith(row, row.node, null),
-    leftEmptyOn: [...new Set(row.leftEmptyOn).add(row.node)].slice(-leftoversMax),
+    ...(event.isUnreported && {
+      failedOverFrom: withFormerNode(row.failedOverFrom),
+      leftEmptyOn: withFormerNode(row.leftEmptyOn),
+    }),
   };
 }

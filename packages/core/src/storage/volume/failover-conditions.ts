@@ -1,4 +1,6 @@
 /** What an operator must know of a volume with `failover`: that it would not fail over now, and that it has left writes behind. */
+import { contactOf } from "../../cluster/agent/contact.ts";
+import { awaitsReportOf, listLastWriters } from "../../cluster/member/unreported-volumes.ts";
 import { fencings } from "../../fencing/levels/state.ts";
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
@@ -45,15 +47,21 @@ export const failedOver: Condition<VolumeRow> = {
   forMs: 0,
   effect: "data",
   check: (row, id, world) =>
-    row.failedOverFrom?.flatMap((node) => describeLastWrites(world, { id, row }, node) ?? []).at(-1) ?? null,
+    listLastWriters(world, { id, row })
+      .flatMap((node) => describeLastWrites(world, { id, row }, node) ?? [])
+      .at(-1) ?? null,
 };
 
 function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row">, node: string): Finding | null {
   if (!isResponding(world, node)) {
     // A silent host of one's own has its alerts. In a cloud the operator must learn why healing leaves the machine.
     if (world.get(cloudInstances, node)?.row.state !== "enrolled") return null;
+    if (row.node === node && contactOf(world, node) !== "lost") return null;
+    const cause = awaitsReportOf(world, { id, row }, node)
+      ? `was empty, but the machine of ${node} may have written to it while it was cut off`
+      : `has failed over; the machine of ${node} has the last writes before that`;
     return {
-      summary: `volume ${nameOfVolume(world, id)} has failed over; the machine of ${node} has the last writes before that, so it is kept and billed`,
+      summary: `volume ${nameOfVolume(world, id)} ${cause}, so it is kept and billed`,
       next: { when: "start that machine to get them; or, to give them up", command: `aether node replace ${node}` },
     };
   }
@@ -61,7 +69,7 @@ function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row"
   const folder = folders?.findLast((each) => asideTimeOf(each) !== undefined);
   // While a volume of the set is still on that node, this data is the way back, and `volume-waits` says so.
   const volume = world.get(volumes, id);
-  const isSplit = volume !== undefined && diskSetOf(world, volume).some((disk) => disk.row.node === node);
+  const isSplit = volume !== undefined && row.node !== node && diskSetOf(world, volume).some((disk) => disk.row.node === node);
   if (folder === undefined || isSplit) return null;
   return {
     summary: `volume ${nameOfVolume(world, id)} has failed over; ${node} keeps its data, with the last writes before that, in ${folder}`,

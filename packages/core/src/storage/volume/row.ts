@@ -50,7 +50,7 @@ export interface VolumeRow
   readonly lost?: { readonly index: number; readonly at: number };
   /** The entry that found a watched volume empty, and the incarnation of its node's agent. Level 9. Ask `isKnownEmpty`. */
   readonly empty?: { readonly index: number; readonly incarnation: number };
-  /** The nodes that it has left as an empty volume, until each reports whether it was. Level 9. */
+  /** The part of `failedOverFrom` that it has left as an empty volume, until each reports whether it was. Level 9. */
   readonly leftEmptyOn?: readonly string[];
   readonly processPaths?: ProcessPaths;
   readonly replica: {

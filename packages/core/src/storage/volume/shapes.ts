@@ -71,6 +71,8 @@ export const VolumeShown = named(
     lost: Schema.optionalKey(Text),
     /** It stands for an image's `VOLUME`, and holds only the image's files. So it ties its instance to no node, and needs no backup. */
     isEmpty: Schema.optionalKey(Schema.Literal(true)),
+    /** With `isEmpty`: its node has been out of contact since it said so, and may have written to it. */
+    isUnreported: Schema.optionalKey(Schema.Literal(true)),
     /** Writes beyond its size fail, or stop its instance. Absent if the size is only reserved, or is 0 for none. */
     isLimited: Schema.optionalKey(Schema.Literal(true)),
     /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */

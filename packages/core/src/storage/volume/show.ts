@@ -1,5 +1,6 @@
 import { findingsField } from "../../cluster/findings/findings-field.ts";
 import type { World } from "../../kernel/world.ts";
+import { isUnreported } from "../../cluster/member/unreported-volumes.ts";
 import { isKnownEmpty, unbound, type Volume } from "./state.ts";
 import { estimateLossMs, isResponding, promotionRefusal, usersOfVolume } from "../failover/volume-failover.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
@@ -64,6 +65,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     driver,
     sizeBytes,
     ...(isKnownEmpty(world, row) && { isEmpty: true }),
+    ...(isUnreported(world, volume) && { isUnreported: true }),
     ...(hasLimit(row) && { isLimited: true }),
     ...(usedBytes !== null && { usedBytes }),
     tenant,

@@ -161,7 +161,7 @@ export const listKeptVolumes = (world: World, node: string): readonly Volume[] =
   world.by(volumes, "kept", node).filter(({ row }) => !isKnownEmpty(world, row));
 
 /** The placements of its instance that have not ended. */
-export const listLiveWriters = (world: World, volume: Volume): readonly Placement[] =>
+export const listLiveWriters = (world: World, volume: Pick<Volume, "id" | "row">): readonly Placement[] =>
   world.by(placements, "instance", `${writerOf(volume)}.${slotOf(volume.id)}`).filter(({ row }) => row.ended === null);
 
 /** The volumes that only this node can reach. Those with synchronous copies leave a node by a handover instead (drbd/review.ts). */

@@ -3,7 +3,9 @@
  * same room. A successor names sizes, and the growth follows from the volumes' rows: a volume that another user has grown takes no more.
  */
 import type { World } from "../../kernel/world.ts";
-import { asMigrated, unbound, volumes } from "../../storage/volume/state.ts";
+import type { VolumeRow } from "../../storage/volume/row.ts";
+import { findCandidate } from "../placement/eligibility.ts";
+import { asMigrated, isKnownEmpty, unbound, volumes } from "../../storage/volume/state.ts";
 import { noReservation, plus, type Reservation, type Room } from "../bid/protocol.ts";
 import { roomFor } from "../spec/storage.ts";
 import type { WantedVolume } from "../successor/events.ts";
@@ -13,8 +15,12 @@ export const hasSeveralUsers = (volume: WantedVolume): boolean => volume.hasSeve
 
 export function isGrowing(world: World, { id, sizeBytes }: WantedVolume): boolean {
   const row = world.get(volumes, id)?.row;
-  return row === undefined || row.node === unbound || row.sizeBytes < sizeBytes;
+  return row === undefined || needsNode(world, row) || row.sizeBytes < sizeBytes;
 }
+
+/** A standalone volume has no node at first, and an empty one begins anew when its node takes no work. Both count for their tenant already. */
+export const needsNode = (world: World, row: VolumeRow): boolean =>
+  row.node === unbound || (isKnownEmpty(world, row) && findCandidate(world, row.node)?.unavailable !== null);
 
 /** What these volumes add to a node's storage, or to their tenant's account. */
 export const sumGrowth = (world: World, wanted: readonly WantedVolume[], index: "node" | "tenant"): Reservation =>
@@ -28,8 +34,7 @@ function computeGrowth(world: World, { id, sizeBytes, storage }: WantedVolume, i
     const copies = row?.replica ? 2 : 1;
     return { diskBytes: addedBytes * copies };
   }
-  // A standalone volume without a node counts for its tenant already, but is new to any node.
-  const bytes = row?.node === unbound ? sizeBytes : addedBytes;
+  const bytes = row !== undefined && needsNode(world, row) ? sizeBytes : addedBytes;
   // `roomFor` charges the node's disk or a storage pool, and nothing for shared storage.
   return roomFor(asMigrated(storage, row), bytes);
 }

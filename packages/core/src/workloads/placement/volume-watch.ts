@@ -10,6 +10,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
+import { isFindingCurrent, isUnreported } from "../../cluster/member/unreported-volumes.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementVolumesLeft } from "./events.ts";
@@ -28,7 +29,8 @@ export function watchEvents(world: World, id: string, entry: Template["volumes"]
   if (empty === undefined) return [];
   const isOnSameHost = volume.row.node === node && world.get(agents, node)?.row.incarnation === empty.incarnation;
   if (!isKnownEmpty(world, volume.row) || (isOnSameHost && lost === undefined)) return [VolumeWatched.of(id, {})];
-  const renewed = VolumeRenewed.of(id, { node, generation: currentGeneration(world)?.generation ?? 1 });
+  const generation = currentGeneration(world)?.generation ?? 1;
+  const renewed = VolumeRenewed.of(id, { node, generation, ...(isUnreported(world, volume) && { isUnreported: true }) });
   return [renewed, ...listLiveWriters(world, volume).map((writer) => PlacementVolumesLeft.of(writer.id, {}))];
 }
 
@@ -43,7 +45,7 @@ export function contentEvents(
   const content = contents.find(({ volume }) => volume === id);
   if (content === undefined) return row.empty === undefined ? [] : [VolumeWatched.of(id, {})];
   if (!content.isEmpty) return [VolumeWatchEnded.of(id, {})];
-  return isKnownEmpty(world, row) ? [] : [VolumeFoundEmpty.of(id, { incarnation })];
+  return isKnownEmpty(world, row) && isFindingCurrent(world, row) ? [] : [VolumeFoundEmpty.of(id, { incarnation })];
 }
 
 /** For an entry after which something other than the volume's instance may write to it. */

@@ -13,9 +13,13 @@ import {
   VolumeReleased,
   VolumeReplicaAssigned,
   VolumeUsed,
+  VolumeFoundEmpty,
+  VolumeRenewed,
+  VolumeWatched,
 } from "@aether/core/internal/storage/volume/events";
 import { cluster, type FleetWorld } from "../../maintenance/provisioning/testing/fleet-world.ts";
 import { aws, hetzner, nodesAt, settle, vendors, worldOf } from "../../maintenance/provisioning/testing/vendors.ts";
+import { volumesErasedWith } from "@aether/core/internal/cluster/member/removal-risks";
 import { failedOver } from "@aether/core/internal/storage/volume/failover-conditions";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { runFences, switchOf } from "../../maintenance/provisioning/testing/fleet-fences.ts";
@@ -128,6 +132,33 @@ describe("healing", () => {
     expect(world.submitAs({ ...replace, confirmVolumes: [id] }).ok).toBe(true);
     await lead(world, 10);
     expect(world.rowOf("a1")?.attempt).toBe(2);
+  });
+
+  it.each([
+    ["is still bound to it", []],
+    ["has begun anew elsewhere", [VolumeRenewed.of(volume.id, { node: "a2", generation: 1, isUnreported: true })]],
+  ])("leaves the machine that may have written to an empty volume which %s", async (_, renewal) => {
+    const world = await lostAgent();
+    const { id } = volume;
+    apply(
+      world,
+      volume,
+      VolumeUsed.of(id, {}),
+      VolumeWatched.of(id, {}),
+      VolumeFoundEmpty.of(id, { incarnation: 1 }),
+      ...renewal,
+    );
+    await lead(world);
+    expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
+    expect(failedOver.check(world.world.get(volumes, id)!.row, id, world.world, 0)).toMatchObject({
+      summary: expect.stringContaining("may have written"),
+      next: { command: "aether node replace a1" },
+    });
+    const replace = { type: "ReplaceInstance", id: "a1", attempt: 1 };
+    expect(world.submitAs(replace).ok).toBe(false);
+    expect(world.submitAs({ ...replace, confirmVolumes: [id] }).ok).toBe(true);
+    await lead(world, 10);
+    expect([world.rowOf("a1")?.attempt, volumesErasedWith(world.world, "a1")]).toEqual([2, []]);
   });
 
   it("takes no lease for a proof, but an operator's word", async () => {

@@ -4,11 +4,16 @@ import { volumesErasedWith } from "@aether/core/internal/cluster/member/removal-
 import { findVolumesWithoutBackup } from "@aether/core/internal/monitoring/health/checklist";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { volumeUnavailable } from "@aether/core/internal/storage/backup/unavailable";
+import { consentRefusal } from "@aether/core/internal/storage/consent/text";
+import { PlacementFenced } from "@aether/core/internal/workloads/placement/events";
 import { findStakesOfDisk } from "@aether/core/internal/storage/consent/volume";
 import { isLostWith } from "@aether/core/internal/storage/recovery/plan";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
+import { registry } from "@aether/core/internal/registry";
+import { findStakesOfEvents } from "@aether/core/internal/sources/data-guard/find";
+import { VolumeDeletionOrdered } from "@aether/core/internal/storage/volume/events";
+import { clusterId, memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { describe, expect, it } from "vitest";
 import { Shop } from "./testing/shop.ts";
@@ -22,6 +27,7 @@ const db = `[[services]]\nname = "db"\ncommand = ["run"]\ncpu = 0.1\nvolumes = [
 const worker = (more = "", name = "image-data"): string =>
   `[[services]]\nname = "worker"\nimage = "example.com/worker@sha256:${"a".repeat(64)}"\ncpu = 0.1\n` +
   `volumes = [{ name = "${name}", path = "/data", fill = "image" }]\n${more}\n`;
+const sizedWorker = (more = ""): string => worker(more).replace('fill = "image"', 'fill = "image", size = "1GiB"');
 
 const recovery = { from: "n1", oldClusterId: clusterId, clusterId: "f".repeat(32), member: 4, chain: "0".repeat(64) };
 
@@ -78,6 +84,16 @@ class Works extends Shop {
     await this.pass(30_000);
   }
 
+  fillDisk(node: string): void {
+    this.box(node).offer = { ...this.box(node).offer, diskBytes: { total: 2 ** 29, outside: 0 } };
+  }
+
+  removalRefusal(): string {
+    const context = { at: this.clock.now(), actor: operator };
+    const stakes = findStakesOfEvents(registry, this.world, [VolumeDeletionOrdered.of(id, {})], context);
+    return consentRefusal(stakes)?.message ?? "";
+  }
+
   reportLeftovers(leftovers: readonly string[]): void {
     this.receipt(this.home, "ReportVolume", id, { index: this.world.get(volumes, id)?.row.index, leftovers });
   }
@@ -119,13 +135,56 @@ describe("a lost node", () => {
     expect(site.workerNodes()).toEqual([site.home]);
   });
 
-  it("has no alert, stake or recovery for the volume while no other node can run the instance", async () => {
+  it("has no alert or recovery for the volume while no other node can run the instance", async () => {
     const site = await Works.deploy();
     site.box(site.other).silent = true;
     await site.loseHome();
     expect(site.volume.node).toBe(site.home);
     expect(volumeUnavailable.check(undefined, id, site.world, site.clock.now())).toBeNull();
-    expect([findStakesOfDisk(site.world, site.home).volumes, isLostWith(site.home, site.volume)]).toEqual([[], false]);
+    expect(isLostWith(site.home, site.volume)).toBe(false);
+  });
+
+  it.each([
+    ["runs elsewhere", { phase: "running" }],
+    ["starts elsewhere", { phase: "starting" }],
+    ["finds no other node", undefined],
+  ] as const)(
+    "may have a first write, so only a person erases it or deletes the volume while the instance %s",
+    async (_, reports) => {
+      const site = await Works.deploy();
+      if (reports === undefined) site.box(site.other).silent = true;
+      else site.box(site.other).reports = reports;
+      await site.loseHome();
+      expect(volumesErasedWith(site.world, site.home)).toEqual([id]);
+      expect(consentRefusal(findStakesOfDisk(site.world, site.home))?.message).toContain(
+        `volume shop/${id} was empty when ${site.home} last reported; whatever was written there since is deleted`,
+      );
+      expect(site.removalRefusal()).toContain("data is at stake");
+    },
+  );
+
+  it("that returns to a fenced instance has not reported on the volume yet", async () => {
+    const site = await Works.deploy();
+    site.box(site.other).silent = true;
+    await site.loseHome();
+    await site.order("StopService", "worker");
+    site.apply(site.world.by(placements, "workload", "worker").map((each) => PlacementFenced.of(each.id, {})));
+    await site.contact(site.home, "reachable");
+    expect([site.workerNodes(), site.volume.isUnreported]).toEqual([[], true]);
+    expect(volumesErasedWith(site.world, site.home)).toEqual([id]);
+  });
+
+  it("gives a volume with a size only to a node with room for it", async () => {
+    const site = await Works.deploy(sizedWorker());
+    site.fillDisk(site.other);
+    await site.loseHome();
+    expect(site.volume.node).toBe(site.home);
+  });
+
+  it("is left by a volume with a size", async () => {
+    const site = await Works.deploy(sizedWorker());
+    await site.loseHome();
+    expect(site.volume.node).toBe(site.other);
   });
 
   it.each([
@@ -138,6 +197,7 @@ describe("a lost node", () => {
     site.reportLeftovers(folders);
     expect(site.volume.leftovers.flatMap((each) => each.folders)).toEqual(folders);
     expect(volumesErasedWith(site.world, site.home)).toEqual(atRisk);
+    expect(site.removalRefusal().includes("data is at stake")).toBe(atRisk.length > 0);
   });
 });
 
@@ -146,6 +206,22 @@ describe("a node that answers", () => {
     const site = await Works.deploy();
     await site.drainHome();
     expect([site.workerNodes(), site.volume.node]).toEqual([[site.other], site.other]);
+  });
+
+  it("has nothing to lose after a drain, also if it was silent earlier", async () => {
+    const site = await Works.deploy();
+    await site.contact(site.home, "suspected");
+    await site.contact(site.home, "reachable");
+    await site.drainHome();
+    expect([site.volume.node, volumesErasedWith(site.world, site.home)]).toEqual([site.other, []]);
+  });
+
+  it("keeps a volume with a size, whose room it has reserved", async () => {
+    const site = await Works.deploy(sizedWorker());
+    site.fillDisk(site.other);
+    site.refusal(site.command(backup + sizedWorker(`constraints.nodes = ["${site.other}"]`)));
+    await site.pass(30_000);
+    expect([site.workerNodes(), site.volume.node]).toEqual([[site.home], site.home]);
   });
 
   it.each(["unknown", "data"] as const)("is not left without the volume if the stop leaves %s", async (content) => {
