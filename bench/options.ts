@@ -145,6 +145,7 @@ export const separate: Readonly<Record<string, string>> = {
   driver: "./raft-driver.ts",
   instances: "./instances.ts",
   upload: "./upload.ts",
+  copy: "./copy.ts",
   leases: "./leases.ts",
   logs: "./logs/measure.ts",
   microvm: "./microvm.ts",

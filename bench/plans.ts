@@ -2,11 +2,11 @@
  * `npm run bench -- plans`, after `npm run build`: the wall time of `aether diff` for 1,000 objects in 901 files, from the start of the
  * command to its end, on a local cluster of one member with its agent. Medians of five rounds.
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "../packages/cli/src/testing/operator.ts";
 import { commitLine, machineLine } from "./machine.ts";
-import { cpuMsOf } from "./process-costs.ts";
+import { cpuMsWithEndedChildren } from "./process-costs.ts";
 import { median } from "./statistics.ts";
 
 const rounds = 5;
@@ -40,13 +40,8 @@ async function timed(code: number, ...words: string[]): Promise<number> {
 
 /** The CPU time of the commands that have ended, and of the member. On a busy computer their sum says more than the wall time. */
 function cpuMs(): number {
-  const [user = 0, system = 0] = readFileSync("/proc/self/stat", "utf8")
-    .replace(/^.*\) /, "")
-    .split(" ")
-    .slice(13, 15)
-    .map(Number);
   const pids = operator.instances().flatMap((instance) => instance.process?.pid ?? []);
-  return 10 * (user + system) + pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0);
+  return [process.pid, ...pids].reduce((sum, pid) => sum + cpuMsWithEndedChildren(pid), 0);
 }
 
 async function measure(what: string, code: number): Promise<void> {

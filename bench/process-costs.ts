@@ -16,12 +16,15 @@ export interface Costs {
   readonly syncs: readonly (number | null)[];
 }
 
-/** utime and stime, fields 14 and 15; the name in field 2 may hold spaces, so count from its end. */
-function cpuSecondsOf(pid: number): number {
+/** Adds the first `count` of utime, stime, cutime and cstime, fields 14 to 17; the name in field 2 may hold spaces, so count from its end. */
+function addCpuSeconds(pid: number, count: number): number {
   const text = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+  return fields.slice(11, 11 + count).reduce((sum, ticks) => sum + Number(ticks), 0) / ticksPerSecond;
 }
+
+const cpuSecondsOf = (pid: number): number => addCpuSeconds(pid, 2);
+export const cpuMsWithEndedChildren = (pid: number): number => 1000 * addCpuSeconds(pid, 4);
 
 /** Of the threads that live, from the scheduler's nanoseconds: clock ticks are too coarse for an idle process. */
 export const cpuMsOf = (pid: number): number =>

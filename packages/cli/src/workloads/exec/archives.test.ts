@@ -4,7 +4,6 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { buffer } from "node:stream/consumers";
 import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
 import type { AccessRequest } from "@aether/core/internal/workloads/exec/routes";
 import { afterEach, beforeEach, expect, it } from "vitest";
@@ -18,7 +17,7 @@ afterEach(() => rmSync(cwd, { recursive: true }));
 
 const sh = (line: string): Buffer => execFileSync("sh", ["-ec", line], { cwd });
 const tally = () => ({ files: 0, bytes: 0, skipped: [] });
-const packed = (name: string) => buffer(pack(join(cwd, name), tally()));
+const packed = (name: string) => Buffer.concat([...pack(join(cwd, name), tally())]);
 const unpacked = (archive: Buffer) => unpack(Readable.from([archive]), join(cwd, "got"), tally());
 const script = (request: AccessRequest, input?: Buffer) =>
   spawnSync("sh", toStreamOrder(request, "1").command.slice(1), { cwd, input });
@@ -31,7 +30,7 @@ const oddTree = String.raw`mkdir -p tree/empty tree/${long}; cd tree; seq 999 > 
 
 it("a folder with odd names is merged into the workload, and comes back", async () => {
   sh(`mkdir -p in/tree/${long}; echo old > in/tree/run; echo > in/tree/kept; ${oddTree}`);
-  expect(upload(await packed("tree"), "in", "tree").status).toBe(0);
+  expect(upload(packed("tree"), "in", "tree").status).toBe(0);
   await unpacked(download("in/tree").stdout);
   sh("rm got/kept; diff -r --no-dereference tree got; test -x got/run");
 });
@@ -43,9 +42,21 @@ it.each(["gnu", "pax"])("reads the format %s", async (format) => {
 
 it.each(["-x", "a'b\" $(c)", "back\\nslash", "end\n"])("copies a file named %j", async (name) => {
   sh("echo text > file");
-  upload(await packed("file"), name, "file");
+  upload(packed("file"), name, "file");
   await unpacked(download(name).stdout);
   expect([String(sh("cat got")), readdirSync(cwd).toSorted()]).toEqual(["text\n", [name, "file", "got"]]);
+});
+
+it("small files share the pieces of an archive, each of which costs a message", () => {
+  sh("mkdir tree; cd tree; for n in $(seq 200); do echo $n > $n; done");
+  expect([...pack(join(cwd, "tree"), tally())]).toHaveLength(1);
+});
+
+it("a file that shrinks after it was listed is no copy", () => {
+  sh("seq 999 > file");
+  const archive = pack(join(cwd, "file"), tally());
+  sh("seq 9 > file");
+  expect(() => [...archive]).toThrow("shrank while it was read");
 });
 
 it("states sizes above 8 GiB as tar does", async () => {
@@ -56,7 +67,7 @@ it("states sizes above 8 GiB as tar does", async () => {
 
 it.each([1100, 1536])("an archive that ends after %i bytes is no copy", async (bytes) => {
   sh("mkdir tree; echo a > tree/a; echo b > tree/b");
-  expect(upload((await packed("tree")).subarray(0, bytes), "new", "tree").status).not.toBe(0);
+  expect(upload(packed("tree").subarray(0, bytes), "new", "tree").status).not.toBe(0);
   expect(readdirSync(cwd)).toEqual(["tree"]);
   await expect(unpacked(download("tree").stdout.subarray(0, bytes))).rejects.toThrow("ends too early");
 });

@@ -1,5 +1,5 @@
 /** For `aether workload cp`: packs a local file or folder into a tar stream, with the entry "item" as its root and a last entry "complete". */
-import { createReadStream, lstatSync, readdirSync, readlinkSync, statSync, type Stats } from "node:fs";
+import { closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync, statSync, type Stats } from "node:fs";
 import { byteName, nameBytes, padding, tarEnd, tarHeader, tarTypes, type TarEntry } from "@aether/node/internal/host/tar";
 
 /** What a copy has done so far. */
@@ -14,13 +14,16 @@ export interface Tally {
 
 type Found = TarEntry & { readonly path: Buffer };
 
+/** Each piece of the archive costs a message on every hop, so many small files share one. */
+const pieceBytes = 256 * 1024;
+
 /** Lists at once, and reads as the archive is consumed. A link is followed only if it is `source` itself. */
-export function pack(source: string, tally: Tally): AsyncGenerator<Buffer> {
+export function pack(source: string, tally: Tally): Generator<Buffer> {
   const stats = statSync(source);
   if (!stats.isFile() && !stats.isDirectory()) throw new Error(`${source} is no file or folder`);
   const entries = [...walk(byteName(source), "item", stats, tally)];
   tally.total = entries.reduce((sum, { size }) => sum + size, 0);
-  return archive(entries, tally);
+  return gather(archive(entries, tally));
 }
 
 function* walk(at: string, name: string, stats: Stats, tally: Tally): Generator<Found> {
@@ -35,17 +38,44 @@ function* walk(at: string, name: string, stats: Stats, tally: Tally): Generator<
   } else tally.skipped.push(path.toString());
 }
 
-async function* archive(entries: readonly Found[], tally: Tally): AsyncGenerator<Buffer> {
+function* archive(entries: readonly Found[], tally: Tally): Generator<Buffer> {
   for (const entry of entries) {
     yield tarHeader(entry);
-    const expected = tally.bytes + entry.size;
-    for await (const bytes of entry.size === 0 ? [] : createReadStream(entry.path, { end: entry.size - 1 })) {
-      tally.bytes += (bytes as Buffer).length;
-      yield bytes as Buffer;
-    }
-    if (tally.bytes !== expected) throw new Error(`${entry.path.toString()} shrank while it was read`);
+    if (entry.size > 0) yield* readBody(entry, tally);
     if (entry.type !== tarTypes.folder) tally.files += 1;
     yield padding(entry.size);
   }
-  yield Buffer.concat([tarHeader({ name: "complete" }), tarEnd]);
+  yield tarHeader({ name: "complete" });
+  yield tarEnd;
+}
+
+/** Reads as many bytes as the header has announced. The calls block, because a stream for each small file costs ten times as much. */
+function* readBody({ path, size }: Found, tally: Tally): Generator<Buffer> {
+  const file = openSync(path, "r");
+  try {
+    for (let left = size; left > 0;) {
+      const bytes = Buffer.allocUnsafe(Math.min(left, pieceBytes));
+      const read = readSync(file, bytes);
+      if (read === 0) throw new Error(`${path.toString()} shrank while it was read`);
+      left -= read;
+      tally.bytes += read;
+      yield bytes.subarray(0, read);
+    }
+  } finally {
+    closeSync(file);
+  }
+}
+
+function* gather(parts: Iterable<Buffer>): Generator<Buffer> {
+  let gathered: Buffer[] = [];
+  let bytes = 0;
+  for (const part of parts) {
+    gathered.push(part);
+    bytes += part.length;
+    if (bytes < pieceBytes) continue;
+    yield Buffer.concat(gathered);
+    gathered = [];
+    bytes = 0;
+  }
+  yield Buffer.concat(gathered);
 }

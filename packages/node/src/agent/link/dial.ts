@@ -5,6 +5,7 @@ import { agentAddressOf, sessionAlpn, sessionPath } from "@aether/core/internal/
 import { memberFrameBytesMax, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { WebSocket } from "ws";
+import { unmasked } from "../../host/unmasked.ts";
 import { clusterOfMember, parsePublicKeys } from "./keys.ts";
 import type { AgentIdentity, DialEvents } from "../ports.ts";
 
@@ -100,6 +101,7 @@ export function openLink(address: string, secureContext: SecureContext, check: S
     socket.setNoDelay();
     websocket = new WebSocket(`wss://member${events.stream?.path ?? sessionPath}`, {
       createConnection: () => socket,
+      ...unmasked,
       perMessageDeflate: false,
       maxPayload: memberFrameBytesMax,
     });

@@ -10,6 +10,7 @@ import { Agent } from "node:https";
 import { checkServerIdentity, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 import type { Role } from "@aether/core/internal/kernel/event";
 import type { ClientOptions } from "ws";
+import { unmasked } from "../../host/unmasked.ts";
 import { isRefusal, readIdentity, type IdentityRefusal, type IsRevoked, type PeerIdentity } from "./certificate-identity.ts";
 
 /** The trusted CAs, and the holder's own certificate and private key, as PEM. A member's `ca` and `certificate` change while it runs. */
@@ -112,8 +113,8 @@ export function tlsAgent(tls: ClientTlsOptions, maxSockets: number): Agent {
   return agent;
 }
 
-/** Casts the options for `new WebSocket(url, …)`. ws hands them on to tls.connect, but its types describe an older checkServerIdentity. */
-export const websocketTls = (tls: ClientTlsOptions): ClientOptions => tls as unknown as ClientOptions;
+/** The options for `new WebSocket(url, …)`. ws hands them on to tls.connect, but its types describe an older checkServerIdentity. */
+export const websocketTls = (tls: ClientTlsOptions): ClientOptions => ({ ...(tls as unknown as ClientOptions), ...unmasked });
 
 /** The server's certificate is signed by a trusted CA, but is not acceptable: for example, it names another cluster, role or member. */
 export class ServerRefused extends Error {

@@ -37,8 +37,6 @@ const answerBytesMax = 64 * 1024 * 1024;
 const framesPerMessage = 256;
 const codec = new Packr({ useRecords: false, int64AsType: "number" });
 const binary = { binary: true, compress: false, fin: true } as const;
-/** ws skips a mask of zeros; inside mutual TLS there is no proxy that masking would protect. */
-const noMask = (mask: Buffer): void => void mask.fill(0);
 
 export class StreamConnection {
   readonly #ws: WebSocket;
@@ -60,7 +58,6 @@ export class StreamConnection {
       skipUTF8Validation: true,
       handshakeTimeout: dialTimeoutMs,
       maxPayload: answerBytesMax,
-      generateMask: noMask,
     });
     this.#timer = setInterval(() => this.#sweep(), pingMs);
     this.#ws.on("message", (data) => this.#received(data as Buffer));

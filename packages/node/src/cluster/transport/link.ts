@@ -83,8 +83,6 @@ interface Connection {
 }
 
 const binary = { binary: true, compress: false, fin: true } as const;
-/** A mask of zeros, which ws then skips: masking protects old web proxies, and there is none inside mutual TLS. */
-const noMask = (mask: Buffer): void => void mask.fill(0);
 
 export class Link {
   readonly #context: LinkContext;
@@ -234,7 +232,6 @@ export class Link {
       skipUTF8Validation: true,
       handshakeTimeout: limits.dialTimeoutMs,
       maxPayload: frameBytesMax,
-      generateMask: noMask,
     });
     const now = this.#context.now();
     const c: Connection = {

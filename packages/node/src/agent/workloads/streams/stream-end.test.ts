@@ -37,6 +37,17 @@ it("a channel that nobody reads holds back its sender, and nothing else", async 
   expect((await buffer(stalled)).length).toBe(5_000_000);
 });
 
+it("many small messages get few credits, and the largest one still fits behind them", async () => {
+  const [near, far] = await pair();
+  let credits = 0;
+  near.on("message", () => credits++);
+  const received = buffer(new StreamEnd(far).receive(1));
+  const small = Array.from({ length: 1_000 }, () => Buffer.alloc(1_000));
+  await new StreamEnd(near).transmit(1, [...small, Buffer.alloc(windowBytes)]);
+  expect((await received).length).toBe(1_000_000 + windowBytes);
+  expect(credits).toBeLessThan(15);
+});
+
 it("closes on a sender that ignores the window, which is no end of input", async () => {
   const [near, far] = await pair();
   const receiver = new StreamEnd(far);

@@ -5,7 +5,9 @@ import { parseFrame, type StreamFrame } from "./hop.ts";
 
 export const channels = { stdin: 0, stdout: 1, stderr: 2 } as const;
 export const windowBytes = 512 * 1024;
-const dataBytesMax = 64 * 1024;
+const dataBytesMax = 128 * 1024;
+/** Consumed bytes are credited in steps, because each frame costs every hop. The sender keeps room for its largest message meanwhile. */
+const creditBytesMin = 128 * 1024;
 
 export class StreamEnd {
   /** For text frames other than credit. Their fields are unchecked. */
@@ -13,6 +15,8 @@ export class StreamEnd {
   readonly closed: Promise<void>;
   readonly #ws: WebSocket;
   readonly #incoming = new Map<number, PassThrough>();
+  /** By channel: the bytes that were consumed since the last credit. */
+  readonly #consumed = new Map<number, number>();
   readonly #outgoing = new Map<number, { credit: number; wake?: () => void }>();
 
   constructor(ws: WebSocket) {
@@ -68,7 +72,14 @@ export class StreamEnd {
     if (sink?.writable !== true) return;
     if (sink.writableLength + bytes > windowBytes) this.#ws.terminate();
     else if (bytes === 0) sink.end();
-    else sink.write(data.subarray(1), () => this.send({ t: "credit", channel, bytes }));
+    else sink.write(data.subarray(1), () => this.#credit(channel, bytes));
+  }
+
+  #credit(channel: number, consumed: number): void {
+    const bytes = (this.#consumed.get(channel) ?? 0) + consumed;
+    const isDue = bytes >= creditBytesMin;
+    this.#consumed.set(channel, isDue ? 0 : bytes);
+    if (isDue) this.send({ t: "credit", channel, bytes });
   }
 
   #takeFrame(frame: StreamFrame | null): void {
