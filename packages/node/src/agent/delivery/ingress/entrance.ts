@@ -8,7 +8,7 @@ import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key
 import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";
 import { isHttp, defaultDrain } from "@aether/core/internal/delivery/routing/plan";
 import { drainingMax } from "@aether/core/internal/delivery/routing/bounds";
-import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import type { Routing, RoutingReport } from "@aether/core/internal/delivery/routing/spec";
 import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
 import type { BothSides, ReleaseProbe } from "@aether/core/internal/delivery/routing/release-probe";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
@@ -19,13 +19,11 @@ import type { Orders, View, Work } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";
 import { listFailedPaths } from "./failed-requests.ts";
-import { buildGates, withPasswordsOverHttps } from "./gates.ts";
-import { withHeaderSides } from "./header-sides.ts";
-import { InstanceChecks } from "./instance-checks.ts";
-import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
+import { serviceOfPart, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import type { NetworkEnvironment } from "./network-ports.ts";
+import { PreparedRoutings, readRoutings } from "./prepared-routings.ts";
 import type { PrivatePaths } from "./private-paths.ts";
 import { probeReleases, readFrontPages } from "./probe-releases.ts";
 import { SharedErrors } from "./shared-errors.ts";
@@ -43,7 +41,7 @@ export class Entrance implements Work {
   readonly #ports: EntrancePorts;
   readonly #certificates: CertificateCache;
   readonly #passwords: PasswordCache;
-  readonly #checks: InstanceChecks;
+  readonly #routings: PreparedRoutings;
   readonly #sharedErrors: SharedErrors;
   #orders: Orders | null = null;
   /** What the running proxy has, and when to give it again because a part has failed. */
@@ -76,10 +74,10 @@ export class Entrance implements Work {
   constructor(ports: EntrancePorts) {
     this.#ports = ports;
     this.#certificates = new CertificateCache(ports, () => this.#wake());
-    this.#passwords = new PasswordCache(ports, () => this.#wake());
-    this.#checks = new InstanceChecks(ports);
+    this.#passwords = new PasswordCache(ports, () => this.#prepareAgain());
+    this.#routings = new PreparedRoutings(ports, this.#passwords);
     this.#sharedErrors = new SharedErrors(ports);
-    ports.network?.onPathChange(() => this.#wake());
+    ports.network?.onPathChange(() => this.#prepareAgain());
   }
 
   obey(orders: Orders): void {
@@ -129,6 +127,11 @@ export class Entrance implements Work {
     await this.#passwords.close();
   }
 
+  #prepareAgain(): void {
+    this.#routings.forget();
+    this.#wake();
+  }
+
   #wake(): void {
     this.#isDue = true;
     this.#pass ??= this.#run();
@@ -169,6 +172,7 @@ export class Entrance implements Work {
       // After a recovery, the view may lack an entrance that should run. So only a settled view stops the proxy.
       else if (orders.settled) {
         this.#passwords.follow([]);
+        this.#routings.forget();
         await Promise.all([proxy.stop(stopGraceMs), this.#certificates.forget()]);
       }
     } catch (error) {
@@ -210,8 +214,11 @@ export class Entrance implements Work {
       if (mayStartUntil > 0) proxy.renew(until);
       return null;
     }
-    const isDue = this.#applied === null || clock.now() >= this.#applied.againAt;
-    if (isDue || !isDeepStrictEqual(this.#applied?.table, table)) {
+    const applied = this.#applied;
+    if (applied !== null && clock.now() < applied.againAt && isDeepStrictEqual(applied.table, table)) {
+      // The next poll then compares these routings with themselves, which takes no time.
+      this.#applied = { ...applied, table };
+    } else {
       await this.#describeToNetwork(table);
       const faults = await this.#twice(() => proxy.apply(table, this.#interruption.signal));
       this.#applied = { table, faults, againAt: faults.length > 0 ? clock.now() + retryMs.max : Infinity };
@@ -247,22 +254,11 @@ export class Entrance implements Work {
     return attempt().catch((error: Error) => (this.#ports.proxy.running() === null ? Promise.reject(error) : attempt()));
   }
 
-  /** While a lasting entrance has no lease, no leader removes failing instances from its view. The entrance then checks them itself. */
   #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
     const isStale = lasting === true && leaseUntil <= this.#ports.clock.now();
-    const inView = readRoutings(view, this.#paths);
-    this.#untried = new Set(Object.entries(inView).flatMap(([id, routing]) => (this.#paths?.hasUnknownPath(routing) ? id : [])));
-    this.#passwords.follow(Object.values(inView));
-    const gates = Object.values(inView).flatMap((routing) => buildGates(routing, this.#passwords.credentialsAt));
-    const parts = Object.entries(this.#checks.filter(inView, isStale)).flatMap(([id, routing]) =>
-      splitIntoParts(id, withHeaderSides(withPasswordsOverHttps(routing))),
-    );
-    return {
-      settings,
-      routings: Object.fromEntries(parts),
-      ...(gates.length > 0 && { gates: Object.fromEntries(gates) }),
-      ...this.#certificates.of(view),
-    };
+    const { forProxy, untried } = this.#routings.of(view, this.#paths, isStale);
+    this.#untried = untried;
+    return { settings, ...forProxy, ...this.#certificates.of(view) };
   }
 
   /** Returns the unlisted instances that still have something open, and cuts what has stayed open beyond the routing's drain limits. */
@@ -326,15 +322,6 @@ export class Entrance implements Work {
     if (this.#failure === null && this.#awaitsPathsSince !== null) return report("waiting", "its tunnels are opening");
     return this.#failure === null ? report("waiting", "it has no lease") : report("failed", this.#failure.why);
   }
-}
-
-function readRoutings(view: View, paths: PrivatePaths | undefined): Readonly<Record<string, RoutingView>> {
-  const routings: Record<string, RoutingView> = Object.create(null);
-  for (const [id, { level7Sides, ...routing }] of routingsInView.entries(view)) {
-    const whole = { ...routing, sides: level7Sides ?? routing.sides };
-    routings[id] = paths?.forEntrance(whole) ?? whole;
-  }
-  return routings;
 }
 
 const lists = (routing: Routing | undefined, instance: string): boolean =>
