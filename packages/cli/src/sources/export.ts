@@ -5,8 +5,7 @@ import * as Schema from "effect/Schema";
 import { passwordFolder } from "@aether/core/internal/sources/file/password-files";
 import { exportObjects, type Exported } from "@aether/core/internal/sources/file/write";
 import { ObjectId, parseId } from "@aether/core/internal/sources/object/object";
-import type { ObjectShown } from "@aether/core/internal/sources/object/routes";
-import { clientOf, type Api } from "../base/context/api.ts";
+import { clientOf } from "../base/context/api.ts";
 import { withConnection, type Connection } from "../base/context/connection.ts";
 import { ownTenant } from "../base/pki/person.ts";
 import type { Run } from "../base/terminal/command.ts";
@@ -16,6 +15,7 @@ import { printable } from "../base/terminal/printable.ts";
 import { printResult } from "../base/terminal/result.ts";
 import { homePath } from "../base/terminal/text-file.ts";
 import { readClusterFileText, run as exportFleet } from "../metal/fleet-file/export.ts";
+import { readObjects } from "./read-objects.ts";
 
 export const run: Run = async (call, shell) => {
   const id = call.args["object"];
@@ -68,19 +68,6 @@ async function readExport(
   const cluster =
     (await ownTenant(context)) === undefined ? [{ name: "cluster.toml", text: (await readClusterFileText(api)).text }] : [];
   return { files: [...cluster, ...files], faults };
-}
-
-async function readObjects(api: Api): Promise<readonly ObjectShown[]> {
-  const objects: ObjectShown[] = [];
-  for (let after: string | undefined = ""; after !== undefined;) {
-    const page: { objects: readonly ObjectShown[]; next?: string } = await clientOf(api).objects.list({
-      query: { after },
-      timeoutMs: 60_000,
-    });
-    objects.push(...page.objects);
-    after = page.next;
-  }
-  return objects;
 }
 
 /** A file of an earlier export would bring back an object that has been removed since, so the folder must have none. */

@@ -1,16 +1,23 @@
 /** Pins the paths, artifacts, image tags and flakes of objects to digests and commits. */
+import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import type { FileObject } from "@aether/core/internal/sources/file/read";
 import { fleetKindOf, fromFleetSpec, toFleetSpec } from "@aether/core/internal/sources/object/kinds";
-import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
-import type { Source } from "@aether/core/internal/workloads/file/parse";
+import { idOf, type DeclaredObject } from "@aether/core/internal/sources/object/object";
+import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
+import { joinFullName } from "@aether/core/internal/workloads/names/names";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { pinObject } from "@aether/node/internal/sources/pin-object";
 import type { Connection } from "../base/context/connection.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { pinnedPolicy } from "../delivery/scaling/pin-model.ts";
 import { lockFlakes } from "../metal/fleet-file/lock-flakes.ts";
 import { beside, withAbsolutePaths } from "../workloads/workload/file.ts";
-import { pinnedSpec, readClusterFacts, type Pins } from "../workloads/workload/pin.ts";
+import { pinnedSpec, readClusterFacts, rememberTemplate, type Pins } from "../workloads/workload/pin.ts";
 import { inFile } from "./files.ts";
+import { readObjects } from "./read-objects.ts";
+
+/** Pinning asks what each workload runs today. For more workloads than this, one list of all objects is quicker. */
+const askedSinglyMax = 50;
 
 const isLocal = ({ from }: Pick<Source, "from">): boolean => from !== "artifact" && from !== "registry";
 
@@ -18,11 +25,21 @@ const isLocal = ({ from }: Pick<Source, "from">): boolean => from !== "artifact"
 export const hasUploads = ({ workloads, scalings }: FileObject): boolean =>
   workloads.some(({ sources }) => sources.some(isLocal)) || scalings.some(({ model }) => model !== undefined && isLocal(model));
 
+/** A workload's own spec, or that of an application's service or job. */
+function findSpec(object: DeclaredObject | undefined, fullName: string): WorkloadSpec | undefined {
+  if (object?.kind !== "application") return object?.spec as WorkloadSpec | undefined;
+  const { services, jobs = [] } = object.spec as DeclaredApplication;
+  const isNamed = ({ name }: { readonly name: string }): boolean => joinFullName(object.name, name) === fullName;
+  return services.find(isNamed)?.content.spec ?? jobs.find(isNamed)?.spec;
+}
+
 export class Pinner {
   readonly #connection: Connection;
   readonly #shell: Shell;
   readonly #isCommit: boolean;
   readonly #known: Pins = new Map();
+  /** The cluster's objects by their ids, if they have been listed. */
+  #stored: ReadonlyMap<string, DeclaredObject> | undefined;
 
   constructor(connection: Connection, shell: Shell, isCommit: boolean) {
     this.#isCommit = isCommit;
@@ -32,6 +49,10 @@ export class Pinner {
 
   /** Uploads nothing. */
   async pin(objects: readonly FileObject[]): Promise<readonly DeclaredObject[]> {
+    if (objects.flatMap(({ workloads }) => workloads).length > askedSinglyMax) {
+      const stored = await readObjects(this.#connection.api);
+      this.#stored = new Map(stored.map((object) => [idOf(object), object]));
+    }
     const pinned: DeclaredObject[] = [];
     for (const object of objects) pinned.push(await inFile(object.document.file, this.#pinOne(object, false)));
     const locked = fromFleetSpec(await lockFlakes(toFleetSpec(pinned), this.#shell));
@@ -47,10 +68,17 @@ export class Pinner {
     const { file } = object.document;
     return pinObject(
       object,
-      (workload) =>
-        pinnedSpec(withAbsolutePaths(file, workload), this.#connection, this.#shell, uploads, this.#known, this.#isCommit),
+      (workload) => this.#pinWorkload(object, withAbsolutePaths(file, workload), uploads),
       (scaling) => pinnedPolicy(scaling, (written) => beside(file, written), this.#connection, this.#shell, uploads),
       (workload) => readClusterFacts(this.#connection, workload),
     );
+  }
+
+  #pinWorkload(object: FileObject, workload: ParsedWorkload, uploads: boolean): Promise<WorkloadSpec> {
+    if (this.#stored !== undefined) {
+      const running = findSpec(this.#stored.get(idOf(object)), workload.name);
+      rememberTemplate(this.#known, workload.name, running?.template);
+    }
+    return pinnedSpec(workload, this.#connection, this.#shell, uploads, this.#known, this.#isCommit);
   }
 }

@@ -70,15 +70,12 @@ async function findSopsFiles(paths: readonly string[]) {
     const files = visible.filter(isSopsFile);
     if (names !== null) undecrypted.push(...visible.filter(looksEncrypted));
     for (const file of files) found.set(realPathOf(file), file);
-    if (files.length === 0 || (await hasOwnDocument(visible))) others.push(path);
+    if (files.length === 0 || visible.some(isOwnDocument)) others.push(path);
   }
   return { sopsFiles: [...found.values()], undecrypted, others };
 }
 
-async function hasOwnDocument(files: readonly string[]): Promise<boolean> {
-  for (const file of files) if (isDocumentName(basename(file)) && (await readIfForeign(file)) === undefined) return true;
-  return false;
-}
+const isOwnDocument = (file: string): boolean => isDocumentName(basename(file)) && readIfForeign(file) === undefined;
 
 /** The names of the secrets that are set together with the objects. Only a git source sets any. */
 export const secretsOf = (review: Review | undefined): readonly string[] =>

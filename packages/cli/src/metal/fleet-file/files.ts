@@ -1,6 +1,6 @@
 /** From the paths of `aether apply FILE` to parsed files. */
-import { realpathSync } from "node:fs";
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readFileSync, realpathSync, statSync } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeClearText } from "@aether/core/internal/kernel/text/sops-text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
@@ -61,7 +61,7 @@ async function filesAt(path: string, onForeign: (file: ForeignFile) => void): Pr
   const candidates = names.filter(isDocumentName).toSorted();
   const files: string[] = [];
   for (const file of candidates.map((name) => join(path, name))) {
-    const foreign = await readIfForeign(file);
+    const foreign = readIfForeign(file);
     if (foreign === undefined) files.push(file);
     else onForeign(foreign);
   }
@@ -75,14 +75,20 @@ async function filesAt(path: string, onForeign: (file: ForeignFile) => void): Pr
   );
 }
 
-/** Undefined also for a file that cannot be read: reading it as Aether's then names the cause. */
-export async function readIfForeign(file: string): Promise<ForeignFile | undefined> {
-  const found = await stat(file).catch(() => null);
-  if (found?.isFile() !== true) return undefined;
-  if (isForeignBySize(file, found.size)) return { file, text: "" };
-  const bytes = found.size > 4 * bytesMax ? null : await readFile(file).catch(() => null);
-  const decoded = bytes && decodeClearText(bytes);
-  return decoded && "text" in decoded && isForeign({ file, text: decoded.text }) ? { file, text: decoded.text } : undefined;
+/** Undefined also for a file that cannot be read: reading it as Aether's then names the cause. It blocks, as a folder may have thousands. */
+export function readIfForeign(file: string): ForeignFile | undefined {
+  let bytes: Buffer;
+  try {
+    const found = statSync(file);
+    if (!found.isFile()) return undefined;
+    if (isForeignBySize(file, found.size)) return { file, text: "" };
+    if (found.size > 4 * bytesMax) return undefined;
+    bytes = readFileSync(file);
+  } catch {
+    return undefined;
+  }
+  const decoded = decodeClearText(bytes);
+  return "text" in decoded && isForeign({ file, text: decoded.text }) ? { file, text: decoded.text } : undefined;
 }
 
 const placeText = (fault: PlacedFault): string =>

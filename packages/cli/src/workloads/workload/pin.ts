@@ -8,7 +8,7 @@ import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/inte
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { listFeatureUses } from "@aether/core/internal/workloads/spec/feature-uses";
 import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-keys";
-import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
 import { buildForNodes, expectProcessor, readArchiveSettings, readBuiltProcessors } from "../artifact/image-processors.ts";
@@ -55,6 +55,7 @@ export async function pinnedSpec(
   const processors = () => remembered(["processors", pool], () => readProcessors(connection.api, pool));
   const level = () => remembered("level", () => readFeatureLevel(connection.api));
   const running = () => remembered(["running", fullName], () => readRunningForm(connection.api, fullName));
+  const runningTemplate = () => remembered(["template", fullName], async () => (await running())?.template);
   const pinArchive = async (path: string, name: string): Promise<Pin> => ({
     onlyOn: await expectProcessor(name, file, processors, () => readArchiveSettings(path)),
     content: await withUploadFile(path, pinFile, asCommit),
@@ -104,11 +105,16 @@ export async function pinnedSpec(
   // A git source stores what its file says, and its plan must show the same.
   const isChosenHere = !asCommit && file.processors === undefined && sources.length > 0 && inferKind(file) !== "vm";
   const content = toSpec(file, pinned).template;
-  const chosen = isChosenHere ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
+  const chosen = isChosenHere ? chooseProcessors(content, await runningTemplate(), onlyOn, await processors()) : undefined;
   const spec = await fitToLevel(toSpec(chosen === undefined ? file : { ...file, processors: chosen }, pinned), file, level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };
+}
+
+/** Spares {@link pinnedSpec} its requests for what this workload runs today. Undefined: it is new. */
+export function rememberTemplate(known: Pins, fullName: string, template: Template | undefined): void {
+  void rememberIn(known)(["template", fullName], async () => template);
 }
 
 const isSlow = ({ from }: Source): number => Number(from === "file" || from === "build");
