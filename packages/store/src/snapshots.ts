@@ -2,6 +2,7 @@
 import { crc32 } from "node:zlib";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { EntryId, Membership, SnapMeta, SnapshotChunk, SnapshotStore, SnapshotWriter } from "@aether/raft/internal/types";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import { type FileFolder, openFileFolder, type OpenFile, withFile } from "./file-folder.ts";
 import { orMissing } from "./log/folder.ts";
 import { noPace, ownPace, type Pace } from "./pace.ts";
@@ -120,9 +121,9 @@ class FileSnapshots implements SnapshotStore {
   #held: SnapMeta[];
   #making = false;
   /** Snapshots get their names one after the other. */
-  #adopting: Promise<unknown> = Promise.resolve();
+  readonly #adopting = new OneAtATime();
   #receiving: PartialReceive | null = null;
-  #beginning: Promise<unknown> = Promise.resolve();
+  readonly #beginning = new OneAtATime();
   /** Begun to be read last and not read to its end: a restore takes its time, and newer ones may come in meanwhile. */
   #reading: SnapMeta | null = null;
   /** Received and not read to their end: the log may already begin with one whose restore waits its turn. Oldest first. */
@@ -208,9 +209,7 @@ class FileSnapshots implements SnapshotStore {
 
   /** Begins or resumes a receive. It takes over from the one before, and waits for that one's writes, since all use the same files. */
   begin(m: SnapMeta): Promise<SnapshotWriter> {
-    const begun = this.#beginning.then(() => this.#beginNow(m));
-    this.#beginning = begun.catch(() => undefined);
-    return begun;
+    return this.#beginning.run(() => this.#beginNow(m));
   }
 
   async #beginNow(m: SnapMeta): Promise<SnapshotWriter> {
@@ -245,9 +244,7 @@ class FileSnapshots implements SnapshotStore {
 
   /** Makes a whole, synced file one of the snapshots, and gives the one that counts. */
   #adopt(name: string, meta: SnapMeta, received: boolean): Promise<SnapMeta> {
-    const adopted = this.#adopting.then(() => this.#adoptNow(name, meta, received));
-    this.#adopting = adopted.catch(() => undefined);
-    return adopted;
+    return this.#adopting.run(() => this.#adoptNow(name, meta, received));
   }
 
   /** If the same snapshot was both made and received, the first stays: somebody may be reading its file, and its name is durable. */

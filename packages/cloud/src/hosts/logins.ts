@@ -7,6 +7,7 @@ import type { Readable } from "node:stream";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { lastWords, startProgram, type Ended, type Environment, type Program } from "@aether/system/internal/start-program";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { CloudFailure } from "../contract/failure.ts";
 import { fault } from "./failure.ts";
 
@@ -74,7 +75,7 @@ export class Logins {
   readonly #loginQueues: Promise<unknown>[] = [];
   readonly #announced = new Set<string>();
   /** The end of the queue of questions to the person. */
-  #questions: Promise<unknown> = Promise.resolve();
+  readonly #questions = new OneAtATime();
   #folder: string | null = null;
   /** How many control sockets have been named. It also picks the queue of a new login. */
   #sockets = 0;
@@ -211,9 +212,7 @@ export class Logins {
   async #ask<A>(refusal: CloudFailure, question: (terminal: Terminal) => Promise<A>): Promise<A> {
     const terminal = this.#terminal;
     if (terminal === null) throw refusal;
-    const answer = this.#questions.then(() => question(terminal));
-    this.#questions = answer.catch(() => undefined);
-    return answer;
+    return this.#questions.run(() => question(terminal));
   }
 
   /** A new path for a control socket. It may have some 100 bytes, and ssh expands % and $ in it, so a long or unusual TMPDIR is not used. */

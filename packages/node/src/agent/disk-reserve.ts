@@ -9,6 +9,7 @@ import { link, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { errnoOf, ifMissing, listFolder, makeFolder, syncFolder } from "@aether/system/internal/durable-file";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 
 const blockBytes = 4_096;
 /** Spares for the records of tasks, and for the view. The large ones grow with the largest file that the agent has saved. */
@@ -30,7 +31,7 @@ export class DiskReserve {
   readonly #path: string;
   #largeBytes = largeSpares.bytesMin;
   #isComplete = false;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
 
   constructor(path: string) {
     this.#path = path;
@@ -45,7 +46,7 @@ export class DiskReserve {
     } catch (error) {
       if (!isOutOfRoom(error)) throw error;
       this.#isComplete = false;
-      if (!(await succeeds(this.#inTurn(() => this.#swap(path, content))))) await this.withRoom(write);
+      if (!(await succeeds(this.#queue.run(() => this.#swap(path, content))))) await this.withRoom(write);
     }
   }
 
@@ -65,7 +66,7 @@ export class DiskReserve {
 
   /** Makes the reserve whole, unless it is. What is left of it stays until then, in case the disk fills meanwhile. */
   refill(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       if (this.#isComplete) return;
       const largeBytes = this.#largeBytes;
       await makeFolder(this.#path, 0o700);
@@ -120,11 +121,5 @@ export class DiskReserve {
       spares.push({ path, bytes: Math.ceil(found.size / blockBytes) * blockBytes });
     }
     return spares.toSorted((a, b) => a.bytes - b.bytes);
-  }
-
-  #inTurn(act: () => Promise<void>): Promise<void> {
-    const done = this.#queue.then(act);
-    this.#queue = done.catch(() => undefined);
-    return done;
   }
 }

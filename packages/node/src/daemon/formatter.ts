@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { retireFolder } from "@aether/store/internal/log/folder";
 import type { EventStore } from "@aether/store/internal/types";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import { clientTls } from "../base/pki/tls.ts";
 import { readPeerAddresses, type PeerAddress } from "../cluster/member/peer-addresses.ts";
 import { gatherStatuses } from "../cluster/member/peer-status.ts";
@@ -34,7 +35,8 @@ export class Formatter {
   readonly #lifecycle: Lifecycle;
   /** Why there is no folder: "wiped", or the verdict that retired it. The cluster records it when this node rejoins. */
   #lossVerdict = "wiped";
-  #formatting: Promise<unknown> = Promise.resolve();
+  /** One formatting at a time: a bootstrap and joining exclude each other. */
+  readonly #formatting = new OneAtATime();
 
   constructor(parts: Parts, lifecycle: Lifecycle) {
     this.#parts = parts;
@@ -46,7 +48,7 @@ export class Formatter {
     request: BootstrapRequest,
     isIssued: boolean,
   ): Promise<Rejection | { readonly member: number; readonly created: boolean }> {
-    return this.#exclusive(async () => {
+    return this.#formatting.run(async () => {
       const { cluster, node, dataDir, advertise, seeds } = this.#parts.configuration;
       for (let waited = 0; this.#lifecycle.phase.kind === "opening" && waited < openingMs; waited += pollMs) await sleep(pollMs);
       const phase = this.#lifecycle.phase;
@@ -96,13 +98,6 @@ export class Formatter {
     return reject("conflict", message, "send the same list to every node; to start over, delete the data folders");
   }
 
-  /** One formatting at a time: a bootstrap and joining exclude each other. */
-  #exclusive<T>(work: () => Promise<T>): Promise<T> {
-    const next = this.#formatting.then(work, work);
-    this.#formatting = next.catch(() => undefined);
-    return next;
-  }
-
   #formatted(members: readonly PeerAddress[]): void {
     this.#parts.book.seat(members);
     this.#lifecycle.phase = { kind: "opening", why: "the data folder was formatted just now" };
@@ -123,7 +118,7 @@ export class Formatter {
     let lastLogged = "";
     this.#lifecycle.phase = { kind: "waiting", why: "the data folder is not formatted" };
     while (this.#lifecycle.phase.kind === "waiting" && !this.#lifecycle.isEnding) {
-      const why = await this.#exclusive(() => this.#tryToJoin());
+      const why = await this.#formatting.run(() => this.#tryToJoin());
       if (why === null) return;
       if (why !== lastLogged) this.#parts.log.info("waiting", { why });
       lastLogged = why;

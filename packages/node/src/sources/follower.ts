@@ -8,6 +8,7 @@ import { gitSources, type DueStatus, type GitSource } from "@aether/core/interna
 import { withLastLines } from "@aether/core/internal/sources/git-source/status-lines";
 import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import type { Clock } from "@aether/raft/internal/types";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { Log } from "../base/process/log.ts";
 import { BackOff } from "../cluster/runner/back-off.ts";
 import type { ControllerContext } from "../cluster/runner/controller.ts";
@@ -42,7 +43,7 @@ export class Follower {
   readonly #backOffs = { sync: new BackOff(1_000, 60_000), report: new BackOff(2_000, 300_000) };
   #repository: Promise<FollowedRepository> | undefined;
   /** The end of the work on the repository, which takes one piece at a time. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   /** Ends the poll that is under way. */
   #polling: AbortController | null = null;
   #reporting: Promise<void> | null = null;
@@ -88,7 +89,7 @@ export class Follower {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
-    await Promise.all([this.#queue, this.#reporting]);
+    await Promise.all([this.#queue.settle(), this.#reporting]);
   }
 
   #pollIfDue(source: GitSource): void {
@@ -132,9 +133,7 @@ export class Follower {
   }
 
   #enqueue<T>(work: (repository: FollowedRepository) => Promise<T>): Promise<T> {
-    const done = this.#queue.then(async () => work(await (this.#repository ??= this.#ports.openRepository(this.#name))));
-    this.#queue = done.catch(() => undefined);
-    return done;
+    return this.#queue.run(async () => work(await (this.#repository ??= this.#ports.openRepository(this.#name))));
   }
 
   #reportIfDue(source: GitSource, clusterNow: number): void {

@@ -8,6 +8,7 @@ import { readFile } from "node:fs/promises";
 import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { writeDurably } from "@aether/system/internal/durable-file";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import { isRefusal, readIdentity } from "./certificate-identity.ts";
 import type { ClusterCa } from "./cluster-ca.ts";
 import { MemberTrust, pathOf, type NextKey, type TrustConfiguration as Configuration } from "./member-trust.ts";
@@ -32,7 +33,7 @@ export class MemberCertificate implements TlsMaterial {
   readonly #log: Log;
   readonly #trust: MemberTrust;
   readonly #onSwitch = new Set<() => void>();
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   /** The file as it was last read or written. */
   #onFile: string;
   #expiry: { readonly of: string; readonly at: number } | undefined;
@@ -60,7 +61,7 @@ export class MemberCertificate implements TlsMaterial {
 
   /** Reloads, switches or renews the certificate, as needed. Never rejects: a failure is kept in {@link fault}, and logged once. */
   check(): Promise<void> {
-    return (this.#checking ??= this.#inTurn(() => this.#check()).finally(() => (this.#checking = null)));
+    return (this.#checking ??= this.#queue.run(() => this.#check()).finally(() => (this.#checking = null)));
   }
 
   /** `signs`: the CA that issues certificates. `shows`: the CA of this member's own. They differ only in a rotation. Rejects if it cannot sign. */
@@ -88,7 +89,7 @@ export class MemberCertificate implements TlsMaterial {
 
   /** Stores the key of the rotation's new CA. Rejects for any other key. */
   accept(row: RotationRow, key: NextKey): Promise<void> {
-    return this.#inTurn(() => this.#trust.accept(row, key));
+    return this.#queue.run(() => this.#trust.accept(row, key));
   }
 
   /**
@@ -96,7 +97,7 @@ export class MemberCertificate implements TlsMaterial {
    * certificate is on disk by then.
    */
   follow(row: RotationRow): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const isInPhase = await this.#trust.follow(row);
       if (isInPhase) await this.#switchCertificate();
       return isInPhase;
@@ -107,12 +108,6 @@ export class MemberCertificate implements TlsMaterial {
   onSwitch(switched: () => void): () => void {
     this.#onSwitch.add(switched);
     return () => void this.#onSwitch.delete(switched);
-  }
-
-  #inTurn<A>(work: () => Promise<A>): Promise<A> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   /** In a rotation, issues this member's certificate again once the first CA in `ca`, the one that it must show, is not its signer. */

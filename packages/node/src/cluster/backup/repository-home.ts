@@ -11,6 +11,7 @@ import { outgoing } from "@aether/store/internal/git/outgoing";
 import { Repository } from "@aether/store/internal/git/repository";
 import { orMissing } from "@aether/store/internal/log/folder";
 import { makeFolder } from "@aether/system/internal/durable-file";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 
 export type RepositoryListing = typeof shapes.RepositoryListing.Type;
 
@@ -30,7 +31,7 @@ export class RepositoryHome {
   #opened: Promise<Repository> | null = null;
   #isOpen = false;
   #losses = 0;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
 
   constructor(dir: string) {
     this.dir = dir;
@@ -87,9 +88,7 @@ export class RepositoryHome {
 
   /** Runs `work` after all earlier calls have settled. Writing, mirroring and pruning the repository happen in here. */
   exclusive<T>(work: () => Promise<T>): Promise<T> {
-    const next = this.#last.then(work, work);
-    this.#last = next.catch(() => undefined);
-    return next;
+    return this.#queue.run(work);
   }
 
   /** The head is read first, so the listed packs contain it. */

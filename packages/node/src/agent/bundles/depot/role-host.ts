@@ -4,6 +4,7 @@ import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index"
 import { needsPassword, passwordPath } from "@aether/core/internal/bundles/node-role/password";
 import { rke2NodesInView } from "@aether/core/internal/bundles/rke2/view-key";
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import type { OperationHost } from "../../maintenance/operation/handlers.ts";
 import { pause } from "../../maintenance/operation/pause.ts";
@@ -51,7 +52,7 @@ export class RoleHost {
   /** Called after each run that may have changed the host. */
   onChange = (): void => undefined;
   readonly #ports: RolePorts;
-  #turns: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   /** `run` is the launcher's run that installed the bundle which was checked. */
   #drift: { readonly run: string; readonly at: number; readonly lines: Promise<readonly string[]> } | undefined;
 
@@ -86,9 +87,7 @@ export class RoleHost {
 
   /** A first installation is several runs of the launcher. A removal between two of them would find nothing, and the role would stay. */
   inTurn<A>(work: () => Promise<A>): Promise<A> {
-    const done = this.#turns.then(work);
-    this.#turns = done.catch(() => undefined);
-    return done;
+    return this.#queue.run(work);
   }
 
   /** One line for each step that a repair would take. */

@@ -3,6 +3,7 @@ import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import { InstanceChecks, type CheckPorts } from "../ingress/instance-checks.ts";
 import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { addressesFile, type AgentFolder } from "../../folder.ts";
@@ -70,7 +71,7 @@ export class ServiceAddresses {
   /** What is on disk, and what the relay has. */
   #stored: Stored | null = null;
   #relayed = "";
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   #isDue = false;
   #isClosed = false;
   #fault = "";
@@ -97,7 +98,7 @@ export class ServiceAddresses {
 
   /** Before each start of a task with `uses`. Its addresses answer when this resolves; if not, a warning says why, and it is tried again. */
   attach(task: Task): Promise<Pick<Task, "serviceAddresses" | "hosts">> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const uses = task.template.uses ?? [];
       if (this.#bindings.size === 0) this.#means = await this.#probe(task);
       const subnets = await this.#subnetsOf(task);
@@ -126,7 +127,7 @@ export class ServiceAddresses {
   changed(): void {
     if (this.#isDue || this.#bindings.size === 0) return;
     this.#isDue = true;
-    void this.#inTurn(() => {
+    void this.#queue.run(() => {
       this.#isDue = false;
       return this.#apply();
     });
@@ -134,7 +135,7 @@ export class ServiceAddresses {
 
   /** Call it every few seconds: it gives up what no task uses, and repairs the rest. */
   check(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       if (this.#bindings.size === 0) return;
       const used = new Set(
         this.#options.tasks().flatMap(({ tenant, template }) => template.uses?.map((name) => `${tenant} ${name}`) ?? []),
@@ -155,13 +156,7 @@ export class ServiceAddresses {
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);
-    await this.#queue;
-  }
-
-  #inTurn<T>(step: () => Promise<T>): Promise<T> {
-    const done = this.#queue.then(step);
-    this.#queue = done.catch(() => undefined);
-    return done;
+    await this.#queue.settle();
   }
 
   #rowOf = ({ service, tenant }: Binding): AddressRow | undefined => this.#options.directory.addressOf(service, tenant);

@@ -11,6 +11,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { AgentPorts } from "../../ports.ts";
 import { Uncovered, type GuardOf } from "../../workloads/runtime/guard.ts";
 import { endedWithoutLease, type Launcher } from "../../workloads/runtime/launcher.ts";
@@ -52,7 +53,7 @@ export class Deadman {
    * began before it.
    */
   #lease = { until: 0, gap: 0 };
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
   #fault = "";
@@ -74,7 +75,7 @@ export class Deadman {
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);
-    await this.#queue;
+    await this.#queue.settle();
   }
 
   /** For the agent's receipt. */
@@ -103,9 +104,11 @@ export class Deadman {
   guardOf: GuardOf = async (id) => {
     const task = this.#options.supervisor().recordOf(id)?.task;
     if (!task || !needsLease(task.template)) return null;
-    await this.#inTurn(() => this.#ensure()).catch((error: unknown) => {
-      throw new Uncovered(`it waits for the node's deadman: ${reasonOf(error)}`);
-    });
+    await this.#queue
+      .run(() => this.#ensure())
+      .catch((error: unknown) => {
+        throw new Uncovered(`it waits for the node's deadman: ${reasonOf(error)}`);
+      });
     return {
       endedFile: this.#endedFile(task),
       gate: (whereabouts) => {
@@ -127,17 +130,19 @@ export class Deadman {
   async #tend(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    await this.#inTurn(async () => {
-      const launched = this.#launched();
-      const ids = new Set(launched.map(({ id }) => id));
-      for (const id of this.#process.covered) if (!ids.has(id)) this.#uncover(id);
-      if (ids.size > 0 && (isAlive(this.#process.id) || this.#coverRunning(launched))) return this.#ensure();
-      await this.#process.dismiss();
-      this.#clearFault();
-      if (this.#followsSetting || this.#process.exists) return;
-      this.#followsSetting = true;
-      await this.#choose(findWatchdog);
-    }).catch((error: unknown) => this.#complain(error));
+    await this.#queue
+      .run(async () => {
+        const launched = this.#launched();
+        const ids = new Set(launched.map(({ id }) => id));
+        for (const id of this.#process.covered) if (!ids.has(id)) this.#uncover(id);
+        if (ids.size > 0 && (isAlive(this.#process.id) || this.#coverRunning(launched))) return this.#ensure();
+        await this.#process.dismiss();
+        this.#clearFault();
+        if (this.#followsSetting || this.#process.exists) return;
+        this.#followsSetting = true;
+        await this.#choose(findWatchdog);
+      })
+      .catch((error: unknown) => this.#complain(error));
     if (this.#process.exists) this.#tendSoon();
   }
 
@@ -207,13 +212,6 @@ export class Deadman {
 
   #endedFile({ id }: Task): string {
     return join(this.#process.path, `${id}.ended`);
-  }
-
-  /** Runs `act` after all earlier ones have settled. */
-  #inTurn(act: () => Promise<void>): Promise<void> {
-    const done = this.#queue.then(act);
-    this.#queue = done.catch(() => undefined);
-    return done;
   }
 
   #attempt(act: () => void): void {

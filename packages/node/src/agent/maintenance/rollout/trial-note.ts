@@ -4,6 +4,7 @@
  */
 import type { Evidence } from "@aether/core/internal/maintenance/operation/agent-order";
 import type { RolloutOrder } from "@aether/core/internal/maintenance/rollout/protocol";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { AgentFolder } from "../../folder.ts";
 
 export const trialFile = "rollout-trial.json";
@@ -36,7 +37,7 @@ export interface Trial {
 export class TrialNote {
   readonly #folder: Pick<AgentFolder, "read" | "save">;
   #trial: Trial | null;
-  #saving: Promise<unknown> = Promise.resolve();
+  readonly #saving = new OneAtATime();
 
   static async open(folder: Pick<AgentFolder, "read" | "save">): Promise<TrialNote> {
     return new TrialNote(folder, await folder.read<Trial>(trialFile));
@@ -62,13 +63,11 @@ export class TrialNote {
   }
 
   #save(make: () => Trial): Promise<Trial> {
-    const saved = this.#saving.then(async () => {
+    return this.#saving.run(async () => {
       const trial = make();
       await this.#folder.save(trialFile, trial);
       return (this.#trial = trial);
     });
-    this.#saving = saved.catch(() => undefined);
-    return saved;
   }
 }
 

@@ -2,6 +2,7 @@
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isReplicated, replicationFault, type FlipOrder, type StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { DrbdDevice } from "@aether/core/internal/sites/facts/events";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { Step, StepContext, StepHandler, StepResult } from "../../maintenance/operation/handler.ts";
 import { pause } from "../../maintenance/operation/pause.ts";
 import type { AgentPorts } from "../../ports.ts";
@@ -43,7 +44,7 @@ const failed = (why: string): StepResult => ({ outcome: "failed", why });
 export class FlipSteps implements StepHandler<FlipOrder> {
   readonly #ports: FlipPorts;
   /** Two starts at once could make two processes, and a start must not come between a kill and the next note. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   #isSupervising = false;
   /** When the order to flip has come, or this process has started. */
   #orderedAt: number;
@@ -62,7 +63,7 @@ export class FlipSteps implements StepHandler<FlipOrder> {
       case "stage":
         return { ...done, facts: (await this.#inspect(step.order)).facts };
       case "arm":
-        await this.#inTurn(() => this.#arm(step));
+        await this.#queue.run(() => this.#arm(step));
         void this.#supervise();
         return follow(null, (note) => failureOf(note) ?? (note.phase === "staged" ? "it probes the other end" : done));
       case "flip":
@@ -143,9 +144,9 @@ export class FlipSteps implements StepHandler<FlipOrder> {
       await this.#checkSession(note);
     };
     for (; !this.#ports.signal.aborted; ranMs += superviseMs) {
-      await this.#inTurn(keepRunning).catch((error: unknown) =>
-        this.#ports.log.warn("bond-flip-stuck", { why: errorText(error) }),
-      );
+      await this.#queue
+        .run(keepRunning)
+        .catch((error: unknown) => this.#ports.log.warn("bond-flip-stuck", { why: errorText(error) }));
       if (!(this.#isSupervising as boolean)) return;
       await pause(this.#ports.clock, superviseMs, this.#ports.signal).catch(() => undefined);
     }
@@ -157,12 +158,6 @@ export class FlipSteps implements StepHandler<FlipOrder> {
     if (this.#ports.clock.now() - Math.max(this.#ports.heardAt(), this.#orderedAt) < order.linkTimeoutMs) return;
     await this.#ports.markCutOff(operation);
     this.#marked = operation;
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const ended = this.#turn.then(work);
-    this.#turn = ended.catch(() => undefined);
-    return ended;
   }
 }
 

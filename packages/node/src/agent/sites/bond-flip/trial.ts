@@ -9,6 +9,7 @@ import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { armWithinMs, bondFault, type FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { Bond } from "@aether/core/internal/sites/facts/events";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { AgentPorts } from "../../ports.ts";
 import type { FlipCommand, FlipNote } from "./note.ts";
 import { Peer, type EndState, type PeerSocket } from "./peer.ts";
@@ -50,7 +51,7 @@ export class Trial {
   readonly #peer: Peer;
   #note: FlipNote;
   #state: EndState;
-  #writes: Promise<unknown> = Promise.resolve();
+  readonly #writes = new OneAtATime();
   #flipAt = Infinity;
   #switchedAt: number;
   #restoring: Promise<void> | null = null;
@@ -294,12 +295,10 @@ export class Trial {
 
   /** Takes effect, also for the peer, once it is on the disk. */
   #save(change: Partial<FlipNote>): Promise<void> {
-    const saved = this.#writes.then(async () => {
+    return this.#writes.run(async () => {
       await this.#ports.saveNote({ ...this.#note, ...change });
       this.#note = { ...this.#note, ...change };
     });
-    this.#writes = saved.catch(() => undefined);
-    return saved;
   }
 
   /** Takes effect at once, and reaches the disk when it can. */

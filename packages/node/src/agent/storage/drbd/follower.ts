@@ -5,6 +5,7 @@
  */
 import type { CopyOrder, DrbdReport, LinkReport } from "@aether/core/internal/storage/drbd/order";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import type { AgentPorts } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { connectionTo, isInSync, listActions, mayBePrimary, needsToBeAlone, otherCopies, ownCopy } from "./actions.ts";
@@ -44,7 +45,7 @@ export class Follower {
   #order: VolumeOrder | undefined;
   #seen: Situation | undefined;
   #sample: (DeviceState["writes"] & { readonly at: number }) | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   #isQueued = false;
   #isDemoting = false;
   #cancelPoll: (() => void) | undefined;
@@ -94,9 +95,7 @@ export class Follower {
 
   /** Runs work on the device between two passes. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => undefined);
-    return result;
+    return this.#queue.run(work);
   }
 
   /** Resolves with whether nothing is left to do or to watch. */

@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { ifMissing, listFolder, syncFolder } from "@aether/system/internal/durable-file";
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import { BootVariables } from "../../../../host/boot/efi-variables.ts";
 import { entryNames, espFiles } from "../../../../host/boot/esp.ts";
 import { findParameters, parametersText, type BootParameters, type FoundParameters } from "../../../../host/boot/generations.ts";
@@ -27,7 +28,7 @@ export class BootFiles {
   readonly #host: Host;
   readonly #esp: Volume & { readonly sectorBytes: number };
   readonly #spareFsck: string;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new OneAtATime();
   /** The default's generation, cached so that the partition need not be mounted again. */
   #default: string | undefined;
 
@@ -101,11 +102,7 @@ export class BootFiles {
 
   /** Runs `work` with the partition mounted, one call at a time: a file system cannot be mounted read-only and writable at once. */
   #mounted<T>(mode: "ro" | "rw", work: (folder: string) => Promise<T>): Promise<T> {
-    const done = this.#queue.then(() =>
-      mode === "ro" ? this.#host.mounted(this.#esp, "vfat", mode, work) : this.#repaired(work),
-    );
-    this.#queue = done.catch(() => undefined);
-    return done;
+    return this.#queue.run(() => (mode === "ro" ? this.#host.mounted(this.#esp, "vfat", mode, work) : this.#repaired(work)));
   }
 
   /**
