@@ -2,6 +2,7 @@
  * Which ports a full firewall or load balancer gets. Essential ports come first. Open ports come next, so that nobody's new port closes one
  * that serves. New ports take the room that is left.
  */
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { failedAs, type Without } from "./failure.ts";
 import type { OpenPort } from "./infrastructure.ts";
 import { portRange } from "./owned-resources.ts";
@@ -61,11 +62,9 @@ const namedPortsMax = 8;
 
 export function noRoomFor(ports: readonly (OpenPort | number)[], remedy: string): Without<"provider"> {
   const names = ports.map((port) => (typeof port === "number" ? String(port) : `${portRange(port)}/${port.protocol}`));
-  const listed = names.slice(0, namedPortsMax).join(", ");
-  const more = names.length > namedPortsMax ? ` and ${names.length - namedPortsMax} more` : "";
   return {
     _tag: "Quota",
     op: "open ports",
-    message: `no room for ${names.length === 1 ? "port" : "ports"} ${listed}${more}; ${remedy}`,
+    message: `no room for ${names.length === 1 ? "port" : "ports"} ${someOf(names, namedPortsMax)}; ${remedy}`,
   };
 }

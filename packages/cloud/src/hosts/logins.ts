@@ -74,7 +74,7 @@ export class Logins {
   /** `loginsAtOnce` queues, each as the promise of its last login. New logins are dealt to them in turn. */
   readonly #loginQueues: Promise<unknown>[] = [];
   readonly #announced = new Set<string>();
-  /** The end of the queue of questions to the person. */
+  /** The person gets one question at a time. */
   readonly #questions = new OneAtATime();
   #folder: string | null = null;
   /** How many control sockets have been named. It also picks the queue of a new login. */

@@ -1,9 +1,9 @@
 /** Nodes against applications: what the loss of each node would do. A row is a loss, because nodes outnumber applications. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { Loss, Outcome, Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
 import { formatVerdict, worstOutcomeFirst } from "@aether/core/internal/monitoring/rehearsal/verdicts";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { setFilter } from "../data/navigation.ts";
 import { isPast, state } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";

@@ -1,9 +1,9 @@
 /** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
 import { SettleGeneration } from "@aether/core/internal/cluster/generation/commands";
 import { generationId } from "@aether/core/internal/cluster/generation/state";
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { volumesInDoubt } from "@aether/core/internal/storage/volume/in-doubt";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";

@@ -1,11 +1,11 @@
 import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { readJournal } from "../../base/home/journal.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { clientOf, type Api, type NodeAnswer, type Written } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { readFence } from "../../fencing/fence/api.ts";
-import { some } from "../../fencing/fence/text.ts";
 import { confirmDrain } from "../../base/placement/drain-plan.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
@@ -175,7 +175,7 @@ function untilLeft(api: Api, name: string, options: Pick<ShutdownOptions, "withi
 async function noteSingletons(api: Api, name: string, tell: (line: string) => void): Promise<void> {
   const fence = await orNull(readFence(api, name));
   if (fence === null || fence.instances.length === 0) return;
-  tell(`note: waiting for a proof that ${name} is off: ${some(fence.instances)}; see: aether fence show ${name}`);
+  tell(`note: waiting for a proof that ${name} is off: ${someOf(fence.instances)}; see: aether fence show ${name}`);
 }
 
 /** Whether an agent that has left said itself that nothing runs on it. */

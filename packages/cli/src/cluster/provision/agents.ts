@@ -10,6 +10,7 @@ import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/
 import type { Command } from "@aether/core/internal/kernel/command";
 import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/removal-risks";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { Failure, refused } from "../../base/terminal/failure.ts";
@@ -43,9 +44,7 @@ export async function tokenFor(w: AgentWork, name: string): Promise<string> {
   return text;
 }
 
-const namedMax = 8;
-export const someNames = (names: readonly string[]): string =>
-  names.slice(0, namedMax).join(", ") + (names.length > namedMax ? ` and ${names.length - namedMax} more` : "");
+export const someNames = (names: readonly string[]): string => someOf(names, 8);
 
 /** Waits until `pending` is empty. The timeout starts again whenever the list gets shorter. An election is waited out. */
 export async function untilNone(

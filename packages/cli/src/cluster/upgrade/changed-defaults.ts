@@ -7,6 +7,7 @@ import { findDataFolder } from "@aether/core/internal/workloads/spec/node-folder
 import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { WorkloadSummary } from "@aether/core/internal/workloads/workload/shapes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { nullIfNotFound, readWorkload, workloadsRoute } from "../../base/placement/read.ts";
@@ -156,6 +157,5 @@ export function renderChangedDefaults(changes: readonly ChangedDefault[]): strin
 
 function formatNames(names: readonly string[]): string {
   if (names.length === 0) return "";
-  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : "";
-  return `${names.slice(0, namesShownMax).join(", ")}${more}: `;
+  return `${someOf(names, namesShownMax)}: `;
 }

@@ -1,11 +1,11 @@
 /** A variable that this computer lacks keeps the cluster's secret of its name, as on a new computer without the project's `.env`. */
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import { nameApplication } from "@aether/node/internal/delivery/compose/application-names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
 import { readHeading, type Request } from "@aether/node/internal/delivery/compose/read/project";
 import { findSecretVariables } from "@aether/node/internal/delivery/compose/secret-variables";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";

@@ -1,6 +1,5 @@
 /** Brings a Compose project's values and secret files into the cluster: docs/handbook/compose.md#when-a-value-changes. */
 import type { ProjectValues } from "@aether/core/internal/delivery/application/commands";
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import { otherVariablesName, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { OfferAnswer } from "@aether/core/internal/workloads/secret/routes";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
@@ -10,6 +9,7 @@ import {
   type ProjectSecret,
 } from "@aether/node/internal/delivery/compose/project-secrets";
 import type { Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

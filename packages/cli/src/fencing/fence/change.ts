@@ -1,11 +1,11 @@
 /** `aether fence cancel|lock|unlock`. */
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { parseReason, readFence, withNode } from "./api.ts";
-import { some } from "./text.ts";
 
 export const cancel: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
@@ -13,7 +13,7 @@ export const cancel: Run = (call, shell) =>
     const { index, changed } = await clientOf(api).fences.cancel(node, once({ body: parseReason(call) }));
     noteOrder(before, shell);
     const { instances, contact } = before;
-    const waiting = instances.length === 0 || contact === "reachable" ? "" : `; waiting for the node: ${some(instances)}`;
+    const waiting = instances.length === 0 || contact === "reachable" ? "" : `; waiting for the node: ${someOf(instances)}`;
     printResult(call, shell, { node, index, changed }, `the fence of ${node} is cancelled${waiting}`);
   });
 

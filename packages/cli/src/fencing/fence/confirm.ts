@@ -1,5 +1,6 @@
 import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { nodeOrMachineNamed } from "../../base/members/machine-name.ts";
 import { readNode } from "../../base/members/row.ts";
@@ -10,7 +11,6 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { parseReason, readFence, waitOutOutage, withNode } from "./api.ts";
-import { some } from "./text.ts";
 
 /** `aether fence confirm NODE`. */
 export const run: Run = (call, shell) =>
@@ -50,9 +50,9 @@ export async function confirmOff(api: Api, node: string, call: Invocation, shell
   // The statement was about the present host if it has given that host's fence a new proof.
   const earlierBox = before.earlierBox && proof?.at === before.proof?.at;
   if (left.length > 0 && next !== null)
-    shell.err(`note: ${some(left)} cannot start elsewhere yet; ${next.when}: ${next.command}\n`);
+    shell.err(`note: ${someOf(left)} cannot start elsewhere yet; ${next.when}: ${next.command}\n`);
   const instances = before.instances.filter((instance) => !left.includes(instance));
-  const freed = instances.length === 0 ? "" : `; this frees ${some(instances)}`;
+  const freed = instances.length === 0 ? "" : `; this frees ${someOf(instances)}`;
   const words = changed
     ? `${earlierBox ? "the earlier host " : ""}${node} is confirmed off${freed}`
     : `${node} is proven off already`;

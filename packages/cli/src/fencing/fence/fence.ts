@@ -1,4 +1,5 @@
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { runWithApi } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -15,7 +16,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { parseReason, fencesRoute, readFence, waitOutOutage, withNode } from "./api.ts";
-import { nextText, some } from "./text.ts";
+import { nextText } from "./text.ts";
 
 /** `aether fence start NODE`, and `aether fence start --held POOL`. */
 export const run: Run = (call, shell) => {
@@ -44,7 +45,7 @@ export function requireProof(fence: FenceShown): void {
   if (runsOn !== undefined)
     throw new Failure(
       exit.failed,
-      `${node} is not proven off: only its lease has ended, and ${some(runsOn)} may still run there`,
+      `${node} is not proven off: only its lease has ended, and ${someOf(runsOn)} may still run there`,
       `give it a fence device that works and fence it again; or switch it off, then: aether fence confirm ${node} --reason TEXT`,
     );
 }
@@ -56,7 +57,7 @@ export async function fenceHeld(api: Api, pool: string, call: Invocation, shell:
     throw new Failure(exit.notFound, `the guard of pool ${printable(pool)} holds no fence`, "see: aether fence list");
   await confirmByName(
     shell,
-    `this cuts the power of ${some(
+    `this cuts the power of ${someOf(
       held.map(({ node }) => node),
       20,
     )}`,
@@ -79,7 +80,7 @@ export async function fenceHeld(api: Api, pool: string, call: Invocation, shell:
   for (const { node, index } of asked) fences.push(await followFence(api, node, index, call, shell));
   const unproven = fences.filter(({ proof, runsOn }) => proof === null || runsOn !== undefined).map(({ node }) => node);
   printResult(call, shell, { fences }, `fenced ${fences.length - unproven.length} of ${counted(held.length, "node")}`);
-  if (unproven.length > 0) throw new Failure(exit.failed, `not proven off: ${some(unproven)}`, "see: aether fence list");
+  if (unproven.length > 0) throw new Failure(exit.failed, `not proven off: ${someOf(unproven)}`, "see: aether fence list");
 }
 
 /** Tells each step from `index` on, until there is a proof or the fence gets no further by itself. */

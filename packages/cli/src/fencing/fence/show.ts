@@ -1,10 +1,11 @@
 import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { Run } from "../../base/terminal/command.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readFence, readFenceLevels, withNode } from "./api.ts";
-import { levelsFacts, nextText, some, stateText } from "./text.ts";
+import { levelsFacts, nextText, stateText } from "./text.ts";
 
 /** `aether fence show NODE`. */
 export const run: Run = (call, shell) =>
@@ -27,7 +28,7 @@ function describeFence(fence: FenceShown, fencing: FenceLevelsShown): readonly (
     ...fence.failures.map(({ level, evidence }) => ["failed", `${level}: ${evidence}`] as const),
     ["proof", proof === null ? "" : `${momentText(proof.at)}: ${proof.evidence}`],
     ["next try", nextTryAt === null ? "" : momentText(nextTryAt)],
-    ["waiting", some(fence.instances, 20)],
+    ["waiting", someOf(fence.instances, 20)],
     ...Object.entries(levelsFacts(fencing)),
     ["next", nextText(fence)],
   ];

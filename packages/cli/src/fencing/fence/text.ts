@@ -1,10 +1,8 @@
 /** Fences and levels in words. */
 import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
-
-export const some = (names: readonly string[], max = 5): string =>
-  names.slice(0, max).join(", ") + (names.length > max ? ` and ${names.length - max} more` : "");
 
 export const nextText = ({ next }: FenceShown): string => (next === null ? "" : `${next.when}: ${next.command}`);
 
@@ -45,12 +43,12 @@ export function renderAlarms(fences: readonly FenceShown[], paint: Paint): strin
     return [
       paint(
         "red",
-        `NEEDS A PERSON: fence of ${some(
+        `NEEDS A PERSON: fence of ${someOf(
           group.map(({ node }) => node),
           3,
         )}: ${group[0]?.status}`,
       ),
-      ...(instances.length === 0 ? [] : [`  waiting: ${some(instances)}`]),
+      ...(instances.length === 0 ? [] : [`  waiting: ${someOf(instances)}`]),
       `  ${next}`,
     ];
   });
@@ -65,7 +63,7 @@ export function renderFences(fences: readonly FenceShown[], paint: Paint): strin
   const parts = Array.from(
     Map.groupBy(open, ({ state }) => state),
     ([state, all]) =>
-      `${some(
+      `${someOf(
         all.map(({ node }) => node),
         2,
       )} ${state}`,

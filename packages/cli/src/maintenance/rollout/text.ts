@@ -9,6 +9,7 @@ import type {
   RolloutPlanAnswer,
   RolloutSummary,
 } from "@aether/core/internal/maintenance/rollout/show";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { counted } from "../../base/terminal/counted.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -147,6 +148,6 @@ export function describeSystem(node: NodeSystemAnswer): Record<string, string> {
     system: deployment === null ? "" : `${running?.label ?? "unknown"}${behind} (host deployment ${deployment})`,
     previous: previous?.label ?? "",
     rollout: listNotes(node).join("; "),
-    drift: `${drift.slice(0, 3).join(", ")}${driftCount > 3 ? ` and ${driftCount - 3} more` : ""}`,
+    drift: someOf(drift, 3, driftCount),
   };
 }

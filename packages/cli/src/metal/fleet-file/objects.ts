@@ -4,6 +4,7 @@ import { GroupName } from "@aether/core/internal/kernel/labels";
 import type { Kind, SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { Declared } from "@aether/core/internal/sources/apply/fleet-routes";
 import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { labelsText } from "../../base/nodes/profile.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -107,5 +108,4 @@ export const show: Run = async (call, shell) => {
   return exit.done;
 };
 
-const usersText = (users: readonly string[]): string =>
-  `${users.slice(0, 8).join(", ") || "nothing"}${users.length > 8 ? ` and ${users.length - 8} more` : ""}`;
+const usersText = (users: readonly string[]): string => someOf(users, 8) || "nothing";

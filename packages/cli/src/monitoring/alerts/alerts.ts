@@ -1,8 +1,9 @@
 /** `aether alert list|show|history|ack` and `aether alert silence …`. */
-import { asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
+import { asPattern, matches } from "@aether/core/internal/monitoring/alert/names";
 import type { AlertShown, EpisodeShown, SilenceShown } from "@aether/core/internal/monitoring/alert/shapes";
 import type { Why } from "@aether/core/internal/monitoring/why/shapes";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";

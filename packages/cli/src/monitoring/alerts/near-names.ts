@@ -1,6 +1,6 @@
 /** "Did you mean" for the names of rules, alerts and receivers. */
 import { ruleOf } from "@aether/core/internal/kernel/alert-id";
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";

@@ -1,7 +1,7 @@
 /** A rehearsal for a terminal. */
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { Loss, Outcome, Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
 import { formatVerdict } from "@aether/core/internal/monitoring/rehearsal/verdicts";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { runWithApi } from "../../base/context/connection.ts";
 import { prepareEnding } from "../../base/placement/await-serving.ts";
@@ -34,7 +35,9 @@ export const set: Run = async (call, shell) => {
       : [`secret ${name} has this value already`];
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
     if (changed && heldBy !== undefined)
-      shell.err(`note: if the data in ${some(heldBy)} holds the earlier value, as a database does, change it there too\n`);
+      shell.err(
+        `note: if the data in ${someOf(heldBy, namedMax)} holds the earlier value, as a database does, change it there too\n`,
+      );
     if (changed) await awaitUsers?.("the secret is set");
   });
 };
@@ -61,7 +64,7 @@ export const remove: Run = (call, shell) =>
 async function confirmLossForData(api: Api, shell: Shell, name: string, yes: boolean): Promise<boolean> {
   const secret = await orNull(clientOf(api).secrets.get(name));
   if (secret?.heldBy === undefined || secret.usedBy.length > 0 || !(shell.inIsTerminal || yes)) return false;
-  await confirm(shell, `this removes the secret ${name}, which the data in ${some(secret.heldBy)} may need`, yes);
+  await confirm(shell, `this removes the secret ${name}, which the data in ${someOf(secret.heldBy, namedMax)} may need`, yes);
   return true;
 }
 
@@ -73,7 +76,7 @@ export const reseal: Run = async (call, shell) => {
     printResult(call, shell, answer, `${counted(answer.resealed.length, "secret")} resealed`);
     if (answer.unreadable.length === 0) return;
     const hint = "try another cluster secret or --cluster-name, or give each its value again: aether secret set NAME -";
-    throw new Failure(exit.failed, `still unreadable: ${some(answer.unreadable)}`, hint);
+    throw new Failure(exit.failed, `still unreadable: ${someOf(answer.unreadable, namedMax)}`, hint);
   });
 };
 
@@ -81,8 +84,5 @@ function reactionLines(onChange: SecretShown["onChange"]): readonly string[] {
   const groups = Map.groupBy(Object.keys(onChange), (workload) => onChange[workload] ?? "none");
   const what = (reaction: string): string =>
     ({ restart: "restarting", none: "from the next start on" })[reaction] ?? `new files and ${reaction}`;
-  return [...groups].map(([reaction, workloads]) => `${what(reaction)}: ${some(workloads)}`);
+  return [...groups].map(([reaction, workloads]) => `${what(reaction)}: ${someOf(workloads, namedMax)}`);
 }
-
-const some = (names: readonly string[]): string =>
-  `${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? ` and ${names.length - namedMax} more` : ""}`;

@@ -4,6 +4,7 @@ import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { Move } from "./moved.ts";
 import type { Question } from "./shapes.ts";
 import type { Sharing } from "./sharing.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 const ownName = "${env:app.name}";
 
@@ -20,8 +21,7 @@ const wording: Readonly<Record<Sharing["kind"], { readonly noun: string; readonl
 const othersNamedMax = 3;
 
 function formatShared({ kind, name, others }: Sharing): string {
-  const more = others.length > othersNamedMax ? ` and ${others.length - othersNamedMax} more` : "";
-  return `the ${wording[kind].noun} ${name} with ${others.slice(0, othersNamedMax).join(", ")}${more}`;
+  return `the ${wording[kind].noun} ${name} with ${someOf(others, othersNamedMax)}`;
 }
 
 const adviseOn = ({ kind, key }: Sharing): string =>

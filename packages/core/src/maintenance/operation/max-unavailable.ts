@@ -17,6 +17,7 @@ import { beginTarget, type Move, type Pass } from "./move-target.ts";
 import { isMember, leaderOf } from "./node-state.ts";
 import { availabilityConflict, carriesPrimary } from "./service-order.ts";
 import { activeNodesOf, operations, pageSize, type TargetRow } from "./state.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** What an operation waits for. With a `command`, a person can end the wait. */
 export interface Blocker {
@@ -170,9 +171,8 @@ function nextMembers(pass: Pass, queued: readonly TargetRow[]): readonly TargetR
 
 function budgetBlocker({ operation: { id, row } }: Pass, others: readonly string[]): Blocker {
   const { maxUnavailable } = row.policy;
-  const more = others.length > 5 ? ` and ${others.length - 5} more` : "";
   return {
-    why: `at most ${maxUnavailable} may be unavailable, and these are silent or off duty: ${others.slice(0, 5).join(", ")}${more}`,
+    why: `at most ${maxUnavailable} may be unavailable, and these are silent or off duty: ${someOf(others)}`,
     command: `aether operation resume ${id} --max-unavailable ${others.length + maxUnavailable}`,
   };
 }

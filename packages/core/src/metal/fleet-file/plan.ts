@@ -27,6 +27,7 @@ import {
 import { inUseFault, newFaults, takenAddresses } from "./references.ts";
 import { rolloutWarnings } from "./rollouts.ts";
 import type { Change } from "./change.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 export interface FleetPlan {
   /**
@@ -221,7 +222,7 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
 
 /** One warning that names the first five, or none if there are no names. */
 export const listWarning = (names: readonly string[], lead: string): readonly string[] =>
-  names.length === 0 ? [] : [`${lead} ${names.slice(0, 5).join(", ")}${names.length > 5 ? ` and ${names.length - 5} more` : ""}`];
+  names.length === 0 ? [] : [`${lead} ${someOf(names)}`];
 
 function limitFaults(after: FleetSpec): readonly Fault[] {
   const hint = "remove objects from the files, and apply them with --prune";

@@ -1,4 +1,5 @@
-/** Patterns over the ids of alerts. No imports: the command loads this alone. */
+/** Patterns over the ids of alerts. The command loads this, so it imports no rules. */
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** This many subjects of a rule get an alert each. The others share one alert, called the overflow. */
 export const separateMax = 100;
@@ -24,7 +25,3 @@ export function matches(pattern: string, text: string): boolean {
 
 export const overflowSummary = (rule: string, subjects: readonly string[]): string =>
   `${rule} also fires for ${someOf(subjects, 3)}`.slice(0, 400);
-
-/** "a, b, c and 37 more". */
-export const someOf = (names: readonly string[], max: number, count = names.length): string =>
-  names.slice(0, max).join(", ") + (count > max ? ` and ${count - max} more` : "");

@@ -18,7 +18,6 @@ import { endsByFence, placements } from "../../workloads/placement/state.ts";
 import { mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import { isTiedToNode } from "../../workloads/spec/lease.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { someOf } from "../alert/names.ts";
 import { receivers } from "../receiver/state.ts";
 import type { Verdict } from "./shapes.ts";
 import { parseCloudSettings, type CloudSettings } from "../../config/cloud-settings.ts";
@@ -29,6 +28,7 @@ import { joinedMembers } from "../../cluster/member/state.ts";
 import { spotVendorField } from "../../cluster/agent/machine-labels.ts";
 import { isLostWithSpotMachine } from "../../workloads/placement/spot.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 const namesMax = 3;
 

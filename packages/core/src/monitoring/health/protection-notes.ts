@@ -5,7 +5,7 @@ import { findUndecidedProtections } from "../../config/default-keys.ts";
 import type { World } from "../../kernel/world.ts";
 import { networkNodes } from "../../network/node/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { someOf } from "../alert/names.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 const risks: Readonly<Record<string, string>> = {
   private_ports:

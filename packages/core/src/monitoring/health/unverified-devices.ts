@@ -3,7 +3,7 @@ import { nodeOfMachine } from "../../cluster/fence-levels/effective-levels.ts";
 import { fencings } from "../../fencing/levels/state.ts";
 import { unverifiedPositions, verifyCommand } from "../../fencing/levels/verified.ts";
 import type { World } from "../../kernel/world.ts";
-import { someOf } from "../alert/names.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 export function unverifiedDeviceNotes(world: World): readonly string[] {
   const declared = new Set(Array.from(world.all(fencings), ({ id }) => nodeOfMachine(world, id) ?? id));

@@ -2,7 +2,6 @@
  * One member's verdict on the cluster's health. Its reasons are the alerts in its rows and, listed first, what it sees of the other
  * members.
  */
-import { someOf } from "../alert/names.ts";
 import type { AlertShown } from "../alert/shapes.ts";
 import { showFiring } from "../alert/show.ts";
 import { firingRow, isCovered, silencePatterns } from "../alert/state.ts";
@@ -30,6 +29,7 @@ import { nodeLost } from "../../cluster/agent/conditions.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 import { orderByEffect } from "../finding/order.ts";
 import { subjectName } from "../finding/named-finding.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** What a member knows besides its rows. */
 export interface MemberObservation {

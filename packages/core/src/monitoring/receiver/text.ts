@@ -1,9 +1,9 @@
 /** A message in plain words, and as the JSON of webhooks and commands. */
 import { overflowSubject, subjectOf } from "../../kernel/alert-id.ts";
-import { someOf } from "../alert/names.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { Group, Message } from "./events.ts";
 import type { Incidents } from "./incidents.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** One attempt to tell a receiver. A test has no groups. */
 export interface Notification {

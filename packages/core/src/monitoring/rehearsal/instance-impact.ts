@@ -12,7 +12,6 @@ import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { isExclusive, isReady } from "../../workloads/placement/instances.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
 import { isActive, placements, type Placement, hasCloudDisk } from "../../workloads/placement/state.ts";
-import { someOf } from "../alert/names.ts";
 import type { Aftermath } from "./aftermath.ts";
 import type { SchedulerPlay } from "./play-scheduler.ts";
 import { returns, serves, unknown, waits, type Impact, type Subject } from "./subjects.ts";
@@ -24,6 +23,7 @@ import { zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
 import { mayGetNode } from "../../migration/disk/drain.ts";
 import { findDiskSet } from "../../scheduling/disks/disk-set.ts";
 import { hasOnlyEmptyVolumes } from "../../scheduling/plan/empty-volumes.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** For the auction, the order and the receipts. */
 const startMsMin = 5_000;

@@ -5,7 +5,6 @@ import { joinedMembers } from "../../cluster/member/state.ts";
 import { compareVersions } from "../../cluster/upgrade/versions.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { someOf } from "../../monitoring/alert/names.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { VolumeRow } from "../../storage/volume/row.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
@@ -15,6 +14,7 @@ import type { Adoption } from "./events.ts";
 import type { EdgeProfile } from "./file.ts";
 import { checkSigners } from "./signers.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 export interface Deviation {
   readonly key: string;

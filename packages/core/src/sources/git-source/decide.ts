@@ -16,7 +16,6 @@ import { nothing, reject, type DecideContext, type Decision, type Rejection } fr
 import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { someOf } from "../../monitoring/alert/names.ts";
 import { OwnerRemoved } from "../ownership/events.ts";
 import { ownerships } from "../ownership/state.ts";
 import { findUnchanged } from "./apply-commit.ts";
@@ -27,6 +26,7 @@ import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
 import { resolveSpec } from "../../old-data/source-pruning.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** A repository or a forge, with the reference to the secret that holds its token. */
 type Server = Pick<SourceSpec, "url" | "token">;

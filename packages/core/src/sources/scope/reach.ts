@@ -4,7 +4,6 @@ import type { AccessScope } from "../../kernel/access-rights.ts";
 import type { Reach } from "../../identity/operator/routes.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World, Stored } from "../../kernel/world.ts";
-import { someOf } from "../../monitoring/alert/names.ts";
 import { listClaims, type Claim } from "./claims.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { listApplications, ownsVolume } from "../../workloads/scope/ownership.ts";
@@ -14,6 +13,7 @@ import { secrets } from "../../workloads/secret/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { isOwnSecret } from "./secrets.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 /** An instance can use these. The other claims let it reach nothing. */
 const usableKinds: ReadonlySet<Claim["kind"]> = new Set(["secret", "service", "volume", "backup"]);

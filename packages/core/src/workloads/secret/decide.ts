@@ -29,9 +29,9 @@ import { decideOffer } from "./offer.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 import { tpmKeyRefusal } from "./tpm-key.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 
 export const secretsMax = { cluster: 25_000, tenant: 2_500 };
-const namedMax = 5;
 
 export const noSecret = (path: string): Rejection =>
   reject("not_found", `there is no secret ${path}`, "aether secret list shows the secrets");
@@ -110,19 +110,16 @@ function needRefusal(grants: readonly SecretGrant[], world: World, id: string, {
   const holding = listHoldingVolumes(world, id);
   // A tenant is told no names, because a workload without a tenant can name a tenant's secret too.
   const isTenant = tenantOf(actor) !== undefined;
-  const ofData = `the data in ${isTenant ? "a volume" : formatSome(holding)} may need`;
+  const ofData = `the data in ${isTenant ? "a volume" : someOf(holding)} may need`;
   if (users.length > 0)
     return reject(
       "conflict",
-      `secret ${id} is in use${isTenant ? "" : ` by ${formatSome(users)}`}${holding.length > 0 ? `, and ${ofData} it` : ""}`,
+      `secret ${id} is in use${isTenant ? "" : ` by ${someOf(users)}`}${holding.length > 0 ? `, and ${ofData} it` : ""}`,
       "with --force it is removed anyway, and their next start fails",
     );
   if (holding.length === 0) return null;
   return reject("conflict", `${ofData} the secret ${id}`, "remove that data first, or add --force to remove the secret anyway");
 }
-
-const formatSome = (names: readonly string[]): string =>
-  names.slice(0, namedMax).join(", ") + (names.length > namedMax ? ` and ${names.length - namedMax} more` : "");
 
 /** A running database does not take a new value of its secret, and would lock its clients out. */
 function decideSetAlone(world: World, id: string, sealed: Sealed, [database]: ReturnType<ListKeepers>): Decision {

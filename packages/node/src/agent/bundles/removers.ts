@@ -11,6 +11,7 @@ import { udevSettings } from "@aether/core/internal/bundles/components/udev";
 import { wheelhouseFolder } from "@aether/core/internal/bundles/components/wheelhouse";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { planAetherOpsRemoval } from "./components/aether-ops.ts";
 import { listChanged, savingChanged, type PlacedFiles } from "./components/changed-files.ts";
 import { dockerClaims, keepsDaemonFile, planDockerUsersRemoval } from "./components/docker.ts";
@@ -29,7 +30,7 @@ import { LauncherFault } from "./launcher/events.ts";
 import { observeUnit } from "./launcher/observe-unit.ts";
 import { planOriginalFiles, readOriginals } from "./launcher/originals.ts";
 import type { Remover, Removers } from "./launcher/removal.ts";
-import { findFile, listSome, readSettings } from "./launcher/steps.ts";
+import { findFile, readSettings } from "./launcher/steps.ts";
 
 export const removers: Removers = {
   debs: { listKept: (component) => nameAll("the packages", readSettings(debsSettings, component).packages, "apt-get remove") },
@@ -74,10 +75,10 @@ export const removers: Removers = {
 };
 
 const nameAll = (what: string, names: readonly string[], command: string): readonly string[] =>
-  names.length === 0 ? [] : [`${what} ${listSome(names, 8)}; to remove them: ${command}`];
+  names.length === 0 ? [] : [`${what} ${someOf(names, 8)}; to remove them: ${command}`];
 
 const nameNetwork = (names: readonly string[]): readonly string[] =>
-  names.length === 0 ? [] : [`the network's configuration, without which the host could be cut off: ${listSome(names, 8)}`];
+  names.length === 0 ? [] : [`the network's configuration, without which the host could be cut off: ${someOf(names, 8)}`];
 
 function listAccounts(component: Component): readonly string[] {
   const names = readSettings(serviceAccountSettings, component).accounts.map(({ name }) => name);
@@ -195,10 +196,10 @@ async function listKeptFiles(component: Component, host: LauncherHost): Promise<
   const changed = await listChangedAdditions(component, host);
   return [
     ...nameNetwork(await listNetworkParts(component, host)),
-    ...(changed.length > 0 ? [`the files that were changed after the installation: ${listSome(changed)}`] : []),
+    ...(changed.length > 0 ? [`the files that were changed after the installation: ${someOf(changed)}`] : []),
     ...nameAll("the units that an earlier launcher started, and that may be the host's own:", units, "systemctl disable --now"),
     ...(unrecorded.length > 0
-      ? [`the files that an earlier launcher wrote without keeping the host's own: ${listSome(unrecorded)}`]
+      ? [`the files that an earlier launcher wrote without keeping the host's own: ${someOf(unrecorded)}`]
       : []),
   ];
 }

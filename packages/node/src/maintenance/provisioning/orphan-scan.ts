@@ -3,6 +3,7 @@ import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { ask } from "../../cluster/provider/ask.ts";
 import { later, nothing, toCondition } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
@@ -18,7 +19,6 @@ export interface OrphanScanParts {
 export const orphanScanEveryMs = 300_000;
 /** The wait between the list that first shows a stray and the list that confirms it. */
 const confirmMs = 30_000;
-const namedMax = 5;
 
 /** A stray is reported only when two lists in a row show it, because a machine that is being removed may appear in one. */
 export function makeOrphanScan({ cluster, world, compute, now }: OrphanScanParts): PeriodicTask {
@@ -44,8 +44,7 @@ function isKnown(world: World, { id, labels }: Instance): boolean {
 }
 
 function orphanCondition(strays: readonly Instance[]) {
-  const named = strays.slice(0, namedMax).map(({ id, labels }) => `${id} (${labels[labelKeys.node] ?? "no node"})`);
-  const more = strays.length > namedMax ? ` and ${strays.length - namedMax} more` : "";
-  const message = `${named.join(", ")}${more}: with this cluster's labels and in no row; aether cloud orphans shows them`;
+  const named = strays.map(({ id, labels }) => `${id} (${labels[labelKeys.node] ?? "no node"})`);
+  const message = `${someOf(named)}: with this cluster's labels and in no row; aether cloud orphans shows them`;
   return { area: "instances", tag: "Stray", code: strays[0]?.id ?? "", requestId: "", message } as const;
 }

@@ -4,12 +4,13 @@ import { dirname, join } from "node:path";
 import { debsSettings } from "@aether/core/internal/bundles/components/debs";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import { listFolder, readIfThere } from "@aether/system/internal/durable-file";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { HostChange, LauncherHost, Planner } from "../launcher/component.ts";
 import { findComponent } from "../launcher/converge.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { lastLines, runChecked } from "../launcher/host.ts";
 import { makeScratch } from "../launcher/state.ts";
-import { findFile, listSome, readSettings } from "../launcher/steps.ts";
+import { findFile, readSettings } from "../launcher/steps.ts";
 
 interface Offered {
   readonly name: string;
@@ -49,7 +50,7 @@ export const planDebs: Planner = async (component, host) => {
   const damaged = await listDamaged(host, same);
   const names = (debs: readonly Offered[], verb: string) =>
     debs.length > 0 &&
-    `${verb} ${listSome(
+    `${verb} ${someOf(
       debs.map(({ name }) => name),
       12,
     )}`;
@@ -96,7 +97,7 @@ async function install(
       removed,
       offered.filter(({ name }) => unpacked.includes(name)),
     );
-    const replacing = removed.length === 0 ? "" : `, in place of ${listSome(removed)}`;
+    const replacing = removed.length === 0 ? "" : `, in place of ${someOf(removed)}`;
     if (unpacked.length > 0) change.note(`packages to unpack: ${unpacked.length}${replacing}`);
     if (unpacked.length + listActions(simulated, "Conf").length > 0) await apt(...request);
   }
@@ -112,7 +113,7 @@ async function refuseRemovals(host: LauncherHost, removed: readonly string[], un
   const lost = removed.filter((name) => ![name, ...(present.get(name)?.provides ?? [])].some((one) => succeeded.has(one)));
   if (lost.length === 0) return;
   const hint = "remove them yourself, or name them in debs so that the bundle has versions that fit";
-  throw new LauncherFault("component", `apt would remove ${listSome(lost, 12)} from this host`, hint);
+  throw new LauncherFault("component", `apt would remove ${someOf(lost, 12)} from this host`, hint);
 }
 
 /** Returns apt's options for it. */

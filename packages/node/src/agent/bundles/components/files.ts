@@ -6,9 +6,10 @@
  */
 import { filesSettings, type FilesSettings, type Unit } from "@aether/core/internal/bundles/components/files";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { planOriginalFiles, readOriginals, type Claims, type OriginalUnit } from "../launcher/originals.ts";
-import { findFile, listSome, planFile, readSettings } from "../launcher/steps.ts";
+import { findFile, planFile, readSettings } from "../launcher/steps.ts";
 import { hasSystemd, planOriginalUnit, planUnit, planUnitRestart, reloadSystemd } from "./units.ts";
 
 /** A source tree has thousands of files, and each step is an event in the cluster's log. */
@@ -83,7 +84,7 @@ function readsAny({ name, restart_on: watched = [] }: Unit, paths: readonly stri
 }
 
 const inOneStep = (changes: ReadonlyMap<string, Step>): Step => ({
-  text: `${changes.size} files are not as the bundle says: correct ${listSome([...changes.keys()], 3)}`,
+  text: `${changes.size} files are not as the bundle says: correct ${someOf([...changes.keys()], 3)}`,
   async apply(change) {
     for (const step of changes.values()) await step.apply(change);
   },

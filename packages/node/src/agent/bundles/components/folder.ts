@@ -3,8 +3,9 @@ import { join, relative } from "node:path";
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
 import { ifMissing } from "@aether/system/internal/durable-file";
 import { listTree } from "@aether/system/internal/list-tree";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { LauncherHost, Step } from "../launcher/component.ts";
-import { listSome, planFile } from "../launcher/steps.ts";
+import { planFile } from "../launcher/steps.ts";
 
 export interface FolderFile {
   /** Relative to the folder. */
@@ -26,8 +27,8 @@ export async function planFolder(host: LauncherHost, folder: string, files: read
   for (const { path, file, ...options } of files)
     for (const step of await planFile(host, `${folder}/${path}`, file, options)) writes.set(path, step);
   const acts = [
-    ...(writes.size > 0 ? [`write ${listSome([...writes.keys()], 3)}`] : []),
-    ...(surplus.length > 0 ? [`remove ${listSome(surplus, 3)}`] : []),
+    ...(writes.size > 0 ? [`write ${someOf([...writes.keys()], 3)}`] : []),
+    ...(surplus.length > 0 ? [`remove ${someOf(surplus, 3)}`] : []),
   ];
   const apply: Step["apply"] = async (change) => {
     for (const path of surplus) await change.remove(`${folder}/${path}`);

@@ -4,12 +4,12 @@
  */
 import { chmod, cp, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { isPerson, readPasswordState, readUsers, refusesLogin, type User } from "../launcher/accounts.ts";
 import type { LauncherHost } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { runChecked } from "../launcher/host.ts";
 import { makeScratch } from "../launcher/state.ts";
-import { listSome } from "../launcher/steps.ts";
 import { askSshd, canLogIn, type ComingFiles } from "./sshd.ts";
 
 /** The host as its programs would see it with `text` at `path`, or without that file if `text` is empty. */
@@ -63,7 +63,7 @@ export async function refuseLockout(host: LauncherHost, trial: LauncherHost, com
   const anyhow = ({ hasSsh, hasPassword, becomesRoot }: Access): boolean => (hasSsh || hasPassword) && becomesRoot;
   for (const getsIn of [overSsh, anyhow]) {
     const names = before.filter(getsIn).map(({ name }) => name);
-    if (names.length > 0 && !after.some(getsIn)) refuse(`out everybody who can log in and become root: ${listSome(names)}`);
+    if (names.length > 0 && !after.some(getsIn)) refuse(`out everybody who can log in and become root: ${someOf(names)}`);
   }
 }
 

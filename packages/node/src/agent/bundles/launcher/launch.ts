@@ -6,6 +6,7 @@ import type { SignerPolicy } from "@aether/core/internal/identity/signature/sign
 import { jsonEqual } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { errnoOf, makeFolder } from "@aether/system/internal/durable-file";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { admitSignatures, admitSuccessor, keepSigners, nothingInstalled, readSigners, signersPath } from "./admit.ts";
 import type { LauncherHost } from "./component.ts";
@@ -28,7 +29,6 @@ import { runPreflight } from "./preflight.ts";
 import { Removal, type Removers } from "./removal.ts";
 import { removeFile } from "./replace-file.ts";
 import { addToHistory, lockState, readInstalled, statePath, writeInstalled, type Installed, type KeptBundle } from "./state.ts";
-import { listSome } from "./steps.ts";
 import { listContents, Store } from "./store.ts";
 
 export interface LauncherOptions {
@@ -293,7 +293,7 @@ export class Launch {
     const unknown = dropped.paths.filter((path) => files[path] === undefined);
     if (unknown.length === 0) return;
     const cause = "an earlier launcher wrote them, and kept no copy of what the host had";
-    this.#note(`these files are no longer in the bundle, and stay, because ${cause}: ${listSome(unknown, 20)}`);
+    this.#note(`these files are no longer in the bundle, and stay, because ${cause}: ${someOf(unknown, 20)}`);
   }
 
   /** After a rollback there is no previous bundle, so that a second one cannot return to the bad one. */

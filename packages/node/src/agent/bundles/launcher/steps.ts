@@ -51,10 +51,6 @@ export async function planEach<T>(things: Iterable<T>, plan: (thing: T) => Promi
   return steps;
 }
 
-/** "a, b, c and 4 more". */
-export const listSome = (names: readonly string[], most = 5): string =>
-  `${names.slice(0, most).join(", ")}${names.length > most ? ` and ${names.length - most} more` : ""}`;
-
 /** For a file that is the launcher's alone. An empty text means that there is none. */
 export const planText = (host: LauncherHost, path: string, text: string, options?: WriteOptions): Promise<readonly Step[]> =>
   text === "" ? planRemoval(host, path) : planFile(host, path, text, options);
