@@ -72,7 +72,7 @@ const isFolder = (path: string): Promise<boolean> =>
 export const syncFolder = (folder: string): Promise<void> => syncFile(folder);
 
 /** Makes a file's bytes durable. */
-export async function syncFile(path: string): Promise<void> {
+export async function syncFile(path: string | Buffer): Promise<void> {
   const handle = await open(path, "r");
   try {
     await handle.sync();

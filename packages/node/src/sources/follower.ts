@@ -42,7 +42,7 @@ export class Follower {
   readonly #stopping = new AbortController();
   readonly #backOffs = { sync: new BackOff(1_000, 60_000), report: new BackOff(2_000, 300_000) };
   #repository: Promise<FollowedRepository> | undefined;
-  /** The end of the work on the repository, which takes one piece at a time. */
+  /** The repository takes one piece of work at a time. */
   readonly #queue = new OneAtATime();
   /** Ends the poll that is under way. */
   #polling: AbortController | null = null;

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import type { JobReport } from "@aether/core/internal/storage/job/shapes";
 import { type JobOrder, jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
+import { listFolder } from "@aether/system/internal/durable-file";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";
-import { listNames } from "../drivers/epoch-mark.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 import { readsOnlyRepository, writtenBy } from "./job.ts";
@@ -34,7 +34,7 @@ export class VolumeJobs {
       ports.log.warn("volume-jobs-stuck", { why: reasonOf(error) }),
     );
     const records = new Map<string, JobRecord>();
-    for (const name of await listNames(join(ports.folder.path, jobsFolder))) {
+    for (const name of await listFolder(join(ports.folder.path, jobsFolder))) {
       const record = name.endsWith(".json") && (await ports.folder.read<JobRecord>(join(jobsFolder, name)).catch(() => null));
       if (record) records.set(name.slice(0, -".json".length), record);
       else await rm(join(ports.folder.path, jobsFolder, name), { force: true, recursive: true });

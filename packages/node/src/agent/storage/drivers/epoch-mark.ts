@@ -1,8 +1,8 @@
 /** The highest epoch that has written to a volume, kept beside its data (docs/internals/storage.md). */
-import { mkdir, open, readdir, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
-import { ifMissing } from "@aether/system/internal/durable-file";
+import { listFolder, syncFolder } from "@aether/system/internal/durable-file";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { syncPaths, unlessMissing } from "../../workloads/runtime/host-files.ts";
@@ -21,11 +21,11 @@ export interface MarkFiles {
 }
 
 export const ownThreads: MarkFiles = {
-  names: (folder) => listNames(folder),
+  names: listFolder,
   async create(file) {
     await mkdir(dirname(file), { recursive: true, mode: 0o700 });
     await writeFile(file, "", { flush: true });
-    for (const path of [dirname(file), dirname(dirname(file))]) await syncPath(path);
+    for (const path of [dirname(file), dirname(dirname(file))]) await syncFolder(path);
   },
   remove: removeTree,
 };
@@ -64,18 +64,6 @@ export async function refuseOlder(place: string, epoch: Epoch, files = ownThread
       `if that was another cluster's, delete ${markFolder(place)}`,
   );
 }
-
-export async function syncPath(path: string | Buffer): Promise<void> {
-  const handle = await open(path);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
-/** Empty if the folder is missing. Any other failure rejects. */
-export const listNames = (folder: string): Promise<readonly string[]> => readdir(folder).catch(ifMissing([]));
 
 const readMarks = async (place: string, files: MarkFiles): Promise<readonly Epoch[]> =>
   (await files.names(markFolder(place)))

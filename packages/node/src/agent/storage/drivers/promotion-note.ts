@@ -6,7 +6,7 @@ import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { syncPath } from "./epoch-mark.ts";
+import { syncFolder } from "@aether/system/internal/durable-file";
 import { volumeFolder } from "./folder.ts";
 
 const suffix = "@promoted";
@@ -26,7 +26,7 @@ export async function notePromotion(dataDir: string, id: string, { generation, i
   if (textIn(file) === text || newerNote(dataDir, id, { generation, index }) !== null) return;
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   await writeFile(file, text, { flush: true });
-  await syncPath(dirname(file));
+  await syncFolder(dirname(file));
 }
 
 export const forgetPromotion = (dataDir: string, id: string): Promise<void> => rm(fileOf(dataDir, id), { force: true });

@@ -11,7 +11,7 @@ import {
 import { digestOwnBlocks } from "../../workloads/migration/digests.ts";
 import { exportDrives } from "../../workloads/migration/nbd.ts";
 import { lendToEngine } from "../../workloads/runtime/vm/engine-user.ts";
-import { listDrives, type Monitor } from "../../workloads/runtime/vm/monitor.ts";
+import { listDrives, type Monitor, type BlockJob } from "../../workloads/runtime/vm/monitor.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Pass } from "./ports.ts";
 import { askWorker } from "./programs.ts";
@@ -30,14 +30,6 @@ export interface Mirroring {
   readonly from: Content | OpenImage;
   readonly to: Content;
   readonly signal: AbortSignal;
-}
-
-interface BlockJob {
-  readonly device: string;
-  readonly status: string;
-  readonly len: number;
-  readonly offset: number;
-  readonly error?: string;
 }
 
 /** Of the job, and of the copy's block node, which the drive keeps after the switch. */

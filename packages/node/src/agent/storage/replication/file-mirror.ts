@@ -1,7 +1,7 @@
 /** Replication by differences of files, for a volume that is a folder. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { listNames } from "../drivers/epoch-mark.ts";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { replicaFolder } from "../drivers/folder.ts";
 import { imageIn, restoredIn } from "../drivers/qcow2.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
@@ -24,7 +24,7 @@ export const fileMirror = (place: string, replace: Replace = (fill) => replaceFo
   setAside: () => setVolumeAside(place, timeText()),
   dropCopy: () => removeTree(replicaFolder(place)),
   async remains() {
-    const paths = (await listNames(dirname(place))).toSorted().map((name) => join(dirname(place), name));
+    const paths = (await listFolder(dirname(place))).toSorted().map((name) => join(dirname(place), name));
     return {
       aside: paths.filter((path) => path.startsWith(`${place}@aside-`)),
       copy: paths.filter((path) => path === replicaFolder(place)),

@@ -7,8 +7,8 @@
 import { hash } from "node:crypto";
 import { link, mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { listFolder, syncFolder } from "@aether/system/internal/durable-file";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
-import { listNames, syncPath } from "../drivers/epoch-mark.ts";
 import type { Chunks } from "./disk-chunks.ts";
 import { bytesOf, filesOf, hole, segmentation, segmented, type FileEntry, type Listing } from "./listing.ts";
 import type { Records } from "./records.ts";
@@ -96,7 +96,7 @@ export class SegmentReceiver {
     const digest = hash("sha256", record.content);
     const needed = [digest, ...(JSON.parse(record.content.toString()) as string[]).filter((each) => each !== hole)];
     await segment.accept(new Set(needed));
-    for (let folder = segment.path; folder !== dirname(this.#store.path); folder = dirname(folder)) await syncPath(folder);
+    for (let folder = segment.path; folder !== dirname(this.#store.path); folder = dirname(folder)) await syncFolder(folder);
     await segment.keepOnly("chunks", new Set([...needed, ...(await listNeeded(segment, known?.segments?.[at] ?? hole))]));
     this.#received.set(segment.path, digest);
   }
@@ -119,7 +119,7 @@ export class SegmentReceiver {
   async tidy(listing: Listing): Promise<void> {
     await this.#keepFiles(filesOf(listing));
     for (const { path, segments } of filesOf(listing))
-      for (const at of segments === undefined ? [] : (await listNames(folderOf(this.#store, path))).map(Number)) {
+      for (const at of segments === undefined ? [] : (await listFolder(folderOf(this.#store, path))).map(Number)) {
         const segment = segmentOf(this.#store, path, at);
         const digest = segments?.[at] ?? hole;
         if (digest === hole) await removeTree(segment.path);
@@ -129,7 +129,7 @@ export class SegmentReceiver {
 
   async #keepFiles(files: readonly FileEntry[]): Promise<void> {
     const kept = new Set(files.flatMap(({ path, segments }) => (segments === undefined ? [] : folderOf(this.#store, path))));
-    for (const name of await listNames(join(this.#store.path, "segments")))
+    for (const name of await listFolder(join(this.#store.path, "segments")))
       if (!kept.has(join(this.#store.path, "segments", name))) await removeTree(join(this.#store.path, "segments", name));
   }
 

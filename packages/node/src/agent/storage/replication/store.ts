@@ -11,7 +11,7 @@ import { createHash, hash, randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, open, readFile, rename, rm, statfs, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { listNames, syncPath } from "../drivers/epoch-mark.ts";
+import { syncFile, listFolder, syncFolder } from "@aether/system/internal/durable-file";
 import { replicaFolder } from "../drivers/folder.ts";
 import type { Together } from "./copy-set.ts";
 import { addEntry, chunksOf, type Entry, type Listing } from "./listing.ts";
@@ -69,19 +69,19 @@ export class ChunkStore {
   async accept(needed: ReadonlySet<string>): Promise<void> {
     await this.keepOnly("new", needed);
     for (const digest of await this.#names("new")) {
-      await syncPath(join(this.path, "new", digest));
+      await syncFile(join(this.path, "new", digest));
       await rename(join(this.path, "new", digest), join(this.path, "chunks", digest));
     }
     const stored = new Set(await this.#names("chunks"));
     if ([...needed].some((digest) => !stored.has(digest))) throw new Error("the copy is not complete");
-    await syncPath(join(this.path, "chunks"));
+    await syncFolder(join(this.path, "chunks"));
   }
 
   async keepOnly(folder: string, needed: ReadonlySet<string>): Promise<void> {
     for (const digest of await this.#names(folder)) if (!needed.has(digest)) await rm(join(this.path, folder, digest));
   }
 
-  #names = (folder: string): Promise<readonly string[]> => listNames(join(this.path, folder));
+  #names = (folder: string): Promise<readonly string[]> => listFolder(join(this.path, folder));
 }
 
 export class ReplicaStore extends ChunkStore {
@@ -129,11 +129,11 @@ export class ReplicaStore extends ChunkStore {
   async commitTogether(listing: Listing, marker: string, together: Together): Promise<void> {
     await symlink(marker, join(this.path, "marker"));
     await this.#writeListing(listing, "listing.staged");
-    for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
+    for (const folder of [this.path, dirname(this.path)]) await syncFolder(folder);
     await together("commit", this, async (stores) => {
       await mkdir(dirname(marker), { recursive: true, mode: 0o700 });
       await writeFile(marker, "", { flush: true });
-      for (const folder of [dirname(marker), dirname(dirname(marker))]) await syncPath(folder);
+      for (const folder of [dirname(marker), dirname(dirname(marker))]) await syncFolder(folder);
       for (const store of stores) await store.#finishCommit();
       await rm(marker);
     });
@@ -157,7 +157,7 @@ export class ReplicaStore extends ChunkStore {
 
   async #publish(name: string): Promise<void> {
     await rename(join(this.path, name), join(this.path, "listing"));
-    for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
+    for (const folder of [this.path, dirname(this.path)]) await syncFolder(folder);
   }
 }
 

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { chmod, lchown, link, lutimes, mkdir, open, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { syncPath } from "../drivers/epoch-mark.ts";
+import { syncFile } from "@aether/system/internal/durable-file";
 import { setVolumeAside, type Fill } from "../drivers/limited-folder.ts";
 import { applyAttributes } from "./attributes.ts";
 import { bytesOf, chunkBytes, type Entry, type FileEntry } from "./listing.ts";
@@ -64,5 +64,5 @@ async function finish({ type, mode, mtimeMs }: Entry, path: Buffer): Promise<voi
   await lutimes(path, new Date(mtimeMs), new Date(mtimeMs));
   if (type === "symlink") return;
   await chmod(path, mode);
-  await syncPath(path);
+  await syncFile(path);
 }

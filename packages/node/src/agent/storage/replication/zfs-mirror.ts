@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { syncPath } from "../drivers/epoch-mark.ts";
+import { syncFolder } from "@aether/system/internal/durable-file";
 import { replicaFolder } from "../drivers/folder.ts";
 import { hidePartitions, property, whenIdle, zfs, type ZfsDriver } from "../drivers/zfs.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
@@ -135,7 +135,7 @@ export class ZfsMirror implements Mirror {
     await whenIdle("rollback", `${replica}@${newest.name}`);
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await writeFile(join(folder, `promoted-${index}`), "");
-    await syncPath(folder);
+    await syncFolder(folder);
     await whenIdle("rename", replica, this.#datasetOf());
   }
 

@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { appendFile, chmod, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { digestPattern, hexOf, partBytes } from "@aether/core/internal/workloads/artifact/names";
+import { syncFile, syncFolder } from "@aether/system/internal/durable-file";
 
 /** Where an artifact can be read. `bytes` is the size of the whole, and `body` begins at `offset`. */
 export interface ArtifactSource {
@@ -101,11 +102,11 @@ export class ArtifactFolder {
     if (!(await this.#keepIfIntact(digest, part, signal)))
       throw new DigestMismatch("the bytes do not match their SHA-256, and were discarded");
     await chmod(part, 0o555);
-    await sync(part);
+    await syncFile(part);
     await rename(part, this.fileOf(digest));
-    await sync(this.path);
+    await syncFolder(this.path);
     await rm(this.#quarantinePath(digest), { force: true });
-    await sync(dirname(this.path));
+    await syncFolder(dirname(this.path));
   }
 
   /** Each source goes on where the last one broke off. Rejects with {@link NoRoom}, or with an AggregateError that names each one's fault. */
@@ -227,15 +228,6 @@ export async function* inParts(pieces: AsyncIterable<Uint8Array> | Iterable<Uint
     filled += piece.length;
   }
   if (filled > 0) yield buffer.subarray(0, filled);
-}
-
-async function sync(path: string): Promise<void> {
-  const handle = await open(path);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 const readFileStamp = (file: string): Promise<string> => stat(file).then(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`);

@@ -8,7 +8,7 @@ import type { MigrationLimits, MigrationProgress } from "@aether/core/internal/m
 import { sendBitmapsAlong } from "../runtime/vm/backup-bitmaps.ts";
 import { lendToEngine } from "../runtime/vm/engine-user.ts";
 import { endDiskCopy } from "../runtime/vm/disk-copy.ts";
-import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
+import { listDrives, type Drive, type Monitor, type BlockJob } from "../runtime/vm/monitor.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
 import type { Handover } from "../tasks/ports.ts";
 import { joinSockets } from "./carry.ts";
@@ -40,14 +40,6 @@ export interface Sending {
   /** The guest has stopped, and the last of its state is about to leave. Throwing keeps it here. */
   readonly onSwitchover: () => void;
   readonly onChecksum: (digest: string) => void;
-}
-
-interface BlockJob {
-  readonly device: string;
-  readonly status: string;
-  readonly len: number;
-  readonly offset: number;
-  readonly error?: string;
 }
 
 interface MigrationInfo {

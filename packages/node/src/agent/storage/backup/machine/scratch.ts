@@ -2,10 +2,10 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { Launcher } from "../../../workloads/runtime/launcher.ts";
 import { removeTree } from "../../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../../workloads/runtime/tool.ts";
-import { listNames } from "../../drivers/epoch-mark.ts";
 import { reserveOf, roomIn, whileRoomLasts } from "../disk-space-guard.ts";
 
 /** As a task's id and folder, so it has a run folder, and the launcher can run a program in it. */
@@ -33,7 +33,7 @@ export async function removeScratch(dataDir: string, scratch: Scratch): Promise<
 }
 
 export async function removeAllScratch(dataDir: string): Promise<void> {
-  for (const id of await listNames(join(dataDir, scratchFolder))) await removeScratch(dataDir, scratchOf(dataDir, id));
+  for (const id of await listFolder(join(dataDir, scratchFolder))) await removeScratch(dataDir, scratchOf(dataDir, id));
 }
 
 /** The signal aborts before the work fills the node's disk. */

@@ -3,6 +3,15 @@ import { join } from "node:path";
 import { asError } from "@aether/core/internal/kernel/text/error-text";
 import { Channel } from "./channel.ts";
 
+/** An entry of `query-block-jobs`. */
+export interface BlockJob {
+  readonly device: string;
+  readonly status: string;
+  readonly len: number;
+  readonly offset: number;
+  readonly error?: string;
+}
+
 interface Message {
   readonly return?: unknown;
   readonly error?: { readonly desc: string };
