@@ -29,12 +29,9 @@ export function dueOf({ state, phase, at }: ProvisioningRow): number {
   return at + (phase === "report" ? agentMsMax : silentMsMax);
 }
 
-export const provisionings: Table<ProvisioningRow, "state" | "awaits"> = {
+export const provisionings: Table<ProvisioningRow, "state"> = {
   name: "provisioning",
-  indexes: {
-    state: ({ state }) => [state],
-    awaits: ({ state, node }) => (state === "running" && node !== null ? [node] : []),
-  },
+  indexes: { state: ({ state }) => [state] },
   due: dueOf,
 };
 

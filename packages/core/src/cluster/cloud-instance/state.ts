@@ -60,10 +60,9 @@ export interface CloudInstanceRow {
 }
 
 /** `zone` and `agentZone` find the machines of members and of agents that may exist: each kind is spread by itself. */
-export const cloudInstances: Table<CloudInstanceRow, "zone" | "agentZone" | "state" | "vendorId" | "why"> = {
+export const cloudInstances: Table<CloudInstanceRow, "zone" | "agentZone" | "state" | "vendorId"> = {
   name: "instance",
   indexes: {
-    why: (row) => (row.why === deletedAtVendor ? [row.why] : []),
     zone: (row) => (mayLive(row.state) && row.agent === undefined ? [row.zone] : []),
     agentZone: (row) => (mayLive(row.state) && row.agent !== undefined ? [row.zone] : []),
     state: (row) => [row.state],

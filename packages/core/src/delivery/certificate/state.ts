@@ -30,9 +30,9 @@ export interface CertificateRow extends Wanted {
   readonly retiredAt?: number;
 }
 
-export const certificates: Table<CertificateRow, "routing" | "secret"> = {
+export const certificates: Table<CertificateRow, "secret"> = {
   name: "certificate",
-  indexes: { routing: (row) => [row.routing], secret: (row) => [pathOf(row.secret)] },
+  indexes: { secret: (row) => [pathOf(row.secret)] },
   // A certificate without a route is kept until its order has ended and it has expired.
   due({ retiredAt, challenge, issued }) {
     if (retiredAt === undefined) return null;

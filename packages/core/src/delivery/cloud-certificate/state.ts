@@ -22,9 +22,9 @@ export interface CloudCertificateRow extends Wanted {
   readonly retiredAt?: number;
 }
 
-export const cloudCertificates: Table<CloudCertificateRow, "routing" | "vendorId"> = {
+export const cloudCertificates: Table<CloudCertificateRow, "vendorId"> = {
   name: "cloud-certificate",
-  indexes: { routing: (row) => [row.routing], vendorId: (row) => vendorIdsOf(row) },
+  indexes: { vendorId: (row) => vendorIdsOf(row) },
 };
 
 /** More than a load balancer takes by default at Hetzner or AWS, and few enough that polling stays far below the vendors' rate limits. */

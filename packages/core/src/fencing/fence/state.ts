@@ -35,9 +35,9 @@ export interface FenceRow {
   readonly closed: typeof Closure.Type | null;
 }
 
-export const fences: Table<FenceRow, "state" | "hold"> = {
+export const fences: Table<FenceRow, "state"> = {
   name: "fence",
-  indexes: { state: ({ state }) => [state], hold: ({ hold }) => (hold === null ? [] : [hold.hold]) },
+  indexes: { state: ({ state }) => [state] },
 };
 
 /** Whether the node is being fenced or is fenced. It then gets no lease and no work. */

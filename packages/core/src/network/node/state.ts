@@ -46,14 +46,13 @@ function traitsOf(row: NetworkNodeRow): readonly string[] {
 }
 
 /** `block` also has the blocks that the node reports: after a recovery it may use one that the log has lost. */
-export const networkNodes: Table<NetworkNodeRow, "block" | "group" | "watches" | "key" | "refusal" | "has"> = {
+export const networkNodes: Table<NetworkNodeRow, "block" | "group" | "watches" | "key" | "has"> = {
   name: "network-node",
   indexes: {
     block: (row) => [...new Set([...row.blocks.map(({ block }) => block), ...(routerOf(row)?.blocks ?? [])])],
     group: (row) => row.groups,
     watches: (row) => watchedGroups(row.groups),
     key: (row) => [...new Set(publicKeysOf(routerOf(row)))],
-    refusal: (row) => [...new Set(routerOf(row)?.refusals.flatMap(({ caller, callee }) => [caller, callee]))],
     has: traitsOf,
   },
   due: (row) => row.relayedUntil ?? null,

@@ -45,13 +45,12 @@ export interface Attachment {
 /** A device that has not come after this time is detached and attached again. Vendors report attachments that the guest never sees. */
 export const deviceWaitMs = 90_000;
 
-export const cloudDisks: Table<CloudDiskRow, "view" | "node" | "owner" | "is"> = {
+export const cloudDisks: Table<CloudDiskRow, "view" | "node" | "is"> = {
   name: "cloud-disk",
   indexes: {
     view: ({ attachment }) => (attachment?.phase === "attached" || attachment?.phase === "releasing" ? [attachment.node] : []),
     // A disk on its way takes an attachment of both machines.
     node: ({ node, target, attachment }) => [...new Set([node ?? [], target ?? [], attachment?.node ?? []].flat())],
-    owner: ({ owner }) => [owner],
     is: (row) => [...(isAtRest(row) ? [] : ["changing"]), ...(row.delay === undefined ? [] : ["delayed"])],
   },
   due: ({ attachment }) => (attachment?.phase === "attached" ? reattachAt(attachment) : null),

@@ -49,7 +49,7 @@ export const dueOf = ({ sealed, changes: [{ at }], untoldAfter }: SecretRow): nu
   return untoldAfter === null ? null : at + settleMs;
 };
 
-export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | "reverted" | "project"> = {
+export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | "reverted"> = {
   name: "secret",
   indexes: {
     key: ({ sealed, earlier = [] }) =>
@@ -58,7 +58,6 @@ export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | 
     removed: ({ sealed }, id) => (sealed === null ? [ownerKey(owningTenant(id))] : []),
     staged: ({ staged }) => staged?.services ?? [],
     reverted: ({ revertedWith = [] }) => revertedWith,
-    project: ({ project }) => (project === undefined ? [] : [project.application]),
   },
   due: dueOf,
 };
