@@ -32,12 +32,10 @@ describe("a lost volume", () => {
     expect(sourceOf(withReplica(150))).toEqual({ kind: "backup", backup: "b200", at: 200 });
   });
 
-  it("names the application's backup that its own is part of", () => {
+  it("names its backup by the id that all lists show, which is the application's", () => {
     const set = { id: "5041aabc", instances: 1, inStep: true };
     const source = sourceOf({}, { backups: [{ id: "8c9d35ec", at: 0, set }] });
-    expect(formatRecovery({ volume: "db.0.data", name: "notes/data", source }, 0)).toContain(
-      "from backup 8c9d35ec, part of the application's backup 5041aabc, ",
-    );
+    expect(formatRecovery({ volume: "db.0.data", name: "notes/data", source }, 0)).toContain("from backup 5041aabc, ");
   });
 
   it("is not restored over a replica that the cluster may promote by itself", () => {

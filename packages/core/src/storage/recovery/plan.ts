@@ -160,15 +160,14 @@ export const isUnplaceable = ({ unplaced }: Pick<JobShown, "unplaced">, followed
 export function formatRecovery({ name, source, secrets = [] }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
   if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;
-  const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
+  const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.set ?? source.backup}`;
   const earlier = secrets.map((path) => `; the secret ${path} goes back to its value of that time`).join("");
   const age = spanText(Math.max(0, now - source.at));
   if (source.kind === "backup" && source.isCurrent === true)
     return `${name}: from ${origin} and its log; at most the last minute before its node fell silent is lost`;
   if (source.kind === "backup" && source.replay !== undefined)
     return `${name}: from ${origin} and its log up to ${secondText(source.at)}, ${age} ago; later writes are lost${earlier}`;
-  const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
-  return `${name}: from ${origin}${whole}, ${age} old; later writes are lost${earlier}`;
+  return `${name}: from ${origin}, ${age} old; later writes are lost${earlier}`;
 }
 
 /** One line for each application in which a database comes back newer than another volume. */
