@@ -81,13 +81,14 @@ const withFailedDump = (outcome: Outcome): Outcome =>
 
 /** The repository may hold backups of a newer cluster, and members below level 9 do not know these fields. */
 function withoutNewFields(outcome: Outcome): Outcome {
+  const stripLabel = ({ volumeCount: _volumeCount, ...label }: SetLabel) => label;
   const strip = ({
     isAfterRestore: _isAfterRestore,
     isLeftBehind: _isLeftBehind,
     listedBytes: _listedBytes,
     database: _database,
     ...backup
-  }: Backup) => backup;
+  }: Backup) => ({ ...backup, ...(backup.set && { set: stripLabel(backup.set) }) });
   const { backups, foreign, spans: _spans, ...rest } = outcome;
   return { ...rest, ...(backups && { backups: backups.map(strip) }), ...(foreign && { foreign: foreign.map(strip) }) };
 }
@@ -187,6 +188,13 @@ function requestUpkeep(world: World, { volume, task, vm }: VolumeJobRow, outcome
   return isQueued ? [] : [request(world, jobId(volume, bits), { kind: "verify", upkeep: true }, null, vm && { vm })];
 }
 
-function labelOfSet({ id, instances, inStep, application, nodeVolumes }: SetLabel): SetLabel {
-  return { id, instances, inStep, ...(application !== undefined && { application }), ...(nodeVolumes && { nodeVolumes }) };
+function labelOfSet({ id, instances, inStep, application, nodeVolumes, volumeCount }: SetLabel): SetLabel {
+  return {
+    id,
+    instances,
+    inStep,
+    ...(application !== undefined && { application }),
+    ...(nodeVolumes && { nodeVolumes }),
+    ...(volumeCount !== undefined && { volumeCount }),
+  };
 }

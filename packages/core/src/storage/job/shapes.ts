@@ -170,6 +170,8 @@ export const SetLabel = Schema.Struct({
   application: optional(text(64)),
   /** Digests of the ids of some other volumes of `per_node` that the set had a job for. A reader joins those of all parts. */
   nodeVolumes: optional(listOf(hex(8, 8), labelVolumesMax)),
+  /** The set was of all volumes of its application, and they were so many. Feature level 9. */
+  volumeCount: optional(Index),
 });
 export type SetLabel = typeof SetLabel.Type;
 

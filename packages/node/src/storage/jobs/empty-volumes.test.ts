@@ -347,7 +347,7 @@ describe("backups", () => {
     await site.backUp();
     const membership = listMembers(site.world, { application: "shop" });
     const survivingParts = (volume: string) => (volume === id ? [] : catalogOf(site.world, volume).backups);
-    expect(assembleSets(membership, survivingParts).map(({ missing }) => missing)).toEqual([[id]]);
+    expect(assembleSets(site.world, membership, survivingParts).map(({ missing }) => missing)).toEqual([[id]]);
   });
 
   it("of the cluster ask a rebuild for no data, and give a recovery the row as it was", async () => {

@@ -25,7 +25,17 @@ import {
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
-import { omitsEmptyMark, omitsEmptyVolume, nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
+import {
+  findApplication,
+  listMembers,
+  omitsEmptyMark,
+  omitsEmptyVolume,
+  nodeVolumesField,
+  scopeOfVolume,
+  type Member,
+  type Membership,
+  type Scope,
+} from "./scope.ts";
 import { whyAgentIsUnfit } from "../../../old-data/old-agent-work.ts";
 import { request } from "../request.ts";
 import { nameOfVolume } from "../../../workloads/names/resolve.ts";
@@ -42,16 +52,30 @@ export function requestBackups(
 ): readonly DomainEvent[] {
   const paused = members.filter(({ volume }) => resolveBackupPolicy(world, volume).method === "snapshot");
   const omitsEmpty = omitsEmptyVolume(world, members);
+  const count = volumeCountField(world, members, listMembers);
   return members.map((member) => {
     const inStep = paused.length > 1 && paused.includes(member);
-    return requestJob(world, member, { id, inStep, ...nodeVolumesField(members, member, omitsEmpty) }, task, dueAt);
+    return requestJob(world, member, { id, inStep, ...count, ...nodeVolumesField(members, member, omitsEmpty) }, task, dueAt);
   });
+}
+
+/** For the labels of a set of these members. `listAll` gives the volumes of which such a set can consist. */
+export function volumeCountField(
+  world: World,
+  members: readonly Member[],
+  listAll: (world: World, scope: Scope) => Membership,
+): Pick<SetLabel, "volumeCount"> {
+  const application = findApplication(world, members);
+  if (application === undefined || !supports(world, "wholeSetLabels")) return {};
+  const taken = new Set(members.map(({ volume }) => volume));
+  const hasAll = listAll(world, { application }).members.every(({ volume }) => taken.has(volume));
+  return hasAll ? { volumeCount: taken.size } : {};
 }
 
 export function requestJob(
   world: World,
   { volume, owner }: Member,
-  label: Pick<SetLabel, "id" | "inStep" | "nodeVolumes">,
+  label: Pick<SetLabel, "id" | "inStep" | "nodeVolumes" | "volumeCount">,
   task: JobTask,
   dueAt: number | null,
 ): DomainEvent {

@@ -153,6 +153,9 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
   return application === undefined ? undefined : { application, service: spec?.service };
 }
 
+export const findApplication = (world: World, [first]: readonly Member[]): string | undefined =>
+  first && scopeOfVolume(world, first.volume)?.application;
+
 /**
  * For the label of `part`: the volumes of nodes that stand before and after it in `members`, or the first ones if it is no node's volume.
  * So a part that was never made is named by its neighbours, also within one service, and no label grows with the number of nodes.
@@ -179,8 +182,8 @@ const mayBeOmitted = ({ isOfNode, isOfImage }: Member, omitsEmpty: boolean): boo
   isOfNode === true || (isOfImage === true && omitsEmpty);
 
 /** Whether a set that is taken now, with these members, leaves out an empty volume of their application. */
-export function omitsEmptyVolume(world: World, [first]: readonly Member[]): boolean {
-  const application = first && scopeOfVolume(world, first.volume)?.application;
+export function omitsEmptyVolume(world: World, members: readonly Member[]): boolean {
+  const application = findApplication(world, members);
   if (application === undefined) return false;
   return listSnapshotMembers(world, { application }).unfilled.some(({ volume }) => hasNothingToBackUp(world, volume));
 }
@@ -196,15 +199,16 @@ export function listKnownSets(world: World, membership: Membership): readonly Kn
     const incomplete = listIncompleteBackups(world, volume);
     return isRead(volume) ? [...foreign, ...backups.filter(({ id }) => !incomplete.has(id))] : [];
   };
-  return assembleSets({ ...membership, absent }, listBackups, (volume, set) => remembersJobOfSet(world, volume, set));
+  return assembleSets(world, { ...membership, absent }, listBackups, (volume, set) => remembersJobOfSet(world, volume, set));
 }
 
 /** The members whose data the restore of this set replaces. An unknown set is refused later, by its name. */
 export const listReplacedBy = (known: KnownSet<unknown> | undefined, members: readonly Member[]): readonly Member[] =>
-  members.filter((member) => !mayBeOmitted(member, true) || known === undefined || known.backups.has(member.volume));
+  members.filter(({ volume }) => known === undefined || known.backups.has(volume));
 
 /** `listParts` gives a volume's backups, or its snapshots. `hadJob` knows of jobs for a node's volume that no label names. */
 export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
+  world: World,
   { members, unfilled, absent }: Membership,
   listParts: (volume: string) => readonly Part[],
   hadJob: (volume: string, set: string) => boolean = () => false,
@@ -216,6 +220,7 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
     listParts(volume).flatMap(({ set }) => (set === undefined ? [] : { volume, ...set })),
   );
   const absentPartsBySet = Map.groupBy(labelsOfAbsent, ({ id }) => id);
+  const complete = listCompleteSets(world, findApplication(world, [...members, ...unfilled]), listParts);
   const sets = Array.from(
     Map.groupBy(labelled, ({ id }) => id),
     ([id, parts]): KnownSet<Part> => {
@@ -236,11 +241,32 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
       const emptyNow = unfilled.filter(
         ({ isOfImage, isOfJob, isOfNode }) => isOfImage === true && (isOfJob ?? isOfNode) !== true,
       );
-      const missing = [...members, ...absent, ...emptyNow]
+      const missing = (complete.has(id) ? [] : [...members, ...absent, ...emptyNow])
         .filter((member) => !hasPart(member) && wasAsked(member) && !isAddedSince(member))
         .map(({ volume }) => volume);
       return { id, at: Math.min(...parts.map(({ backup }) => backup.at)), backups, missing, resized };
     },
   );
   return sets.toSorted((a, b) => a.at - b.at);
+}
+
+/**
+ * The sets of the whole application of which every part is found. A volume that has no part in one of them was added since. Without a
+ * count in the label, nothing tells such a volume from one whose upload has failed.
+ */
+function listCompleteSets(
+  world: World,
+  application: string | undefined,
+  listParts: (volume: string) => readonly Pick<Backup, "set">[],
+): ReadonlySet<string> {
+  if (application === undefined) return new Set();
+  const { members, unfilled, leftOut } = listSnapshotMembers(world, { application });
+  const all = [...members, ...unfilled].map(({ volume }) => volume).concat(leftOut);
+  const parts = all.flatMap((volume) => listParts(volume).flatMap(({ set }) => (set === undefined ? [] : { volume, ...set })));
+  const complete = [...Map.groupBy(parts, ({ id }) => id)].filter(([, own]) => {
+    // A job that is repeated after a crash can leave two backups of its volume.
+    const found = new Set(own.map(({ volume }) => volume));
+    return own.some(({ volumeCount }) => volumeCount === found.size);
+  });
+  return new Set(complete.map(([id]) => id));
 }

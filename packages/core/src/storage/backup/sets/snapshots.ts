@@ -6,7 +6,7 @@ import { snapshotExcess } from "../snapshot-quota.ts";
 import { listSnapshots } from "../target.ts";
 import { RevertApplication, SnapshotApplication } from "./commands.ts";
 import { captureRefusal, nameOf, requestRestores, resizedRefusal, restoreRefusal, scopeOf, withMembers } from "./decide.ts";
-import { explainUnfit, requestJob, setIdOf } from "./jobs.ts";
+import { explainUnfit, requestJob, setIdOf, volumeCountField } from "./jobs.ts";
 import {
   omitsEmptyVolume,
   assembleSets,
@@ -33,7 +33,9 @@ export const snapshotSetRules = [
 
 /** Oldest first. */
 export function listKnownSnapshots(world: World, scope: Scope): readonly KnownSnapshot[] {
-  const sets = assembleSets({ ...listSnapshotMembers(world, scope), unfilled: [] }, (volume) => listSnapshots(world, volume));
+  const sets = assembleSets(world, { ...listSnapshotMembers(world, scope), unfilled: [] }, (volume) =>
+    listSnapshots(world, volume),
+  );
   return sets.map((set) => ({ ...set, name: [...set.backups.values()][0]?.name ?? "" }));
 }
 
@@ -60,8 +62,9 @@ export function decideSnapshot(
   const refusal = captureRefusal(world, context, name, members, task);
   if (refusal !== null) return refusal;
   const id = setIdOf(context.bits);
+  const count = volumeCountField(world, members, listSnapshotMembers);
   const events = members.map((member) => {
-    const label = { id, inStep: true, ...nodeVolumesField(members, member, omitsEmptyVolume(world, members)) };
+    const label = { id, inStep: true, ...count, ...nodeVolumesField(members, member, omitsEmptyVolume(world, members)) };
     return requestJob(world, member, label, task, null);
   });
   return { events, answer: { id, jobs: events.map((event) => event.id) } };

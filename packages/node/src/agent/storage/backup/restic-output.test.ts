@@ -6,8 +6,9 @@ import { consistencyOf, faultIn, isMissing, setLabelOf, setTags, sizeOf, storedI
 
 const id = "b359aec7".repeat(8);
 
-it("a set's label comes back from the repository with the volumes of nodes that it should have", () => {
-  const set = { id: "0000000c", instances: 0, inStep: true, application: "shop", nodeVolumes: ["0123abcd", "4567cdef"] };
+it("a set's label comes back from the repository with the volumes that it should have", () => {
+  const nodeVolumes = ["0123abcd", "4567cdef"];
+  const set = { id: "0000000c", instances: 0, inStep: true, application: "shop", nodeVolumes, volumeCount: 3 };
   const stored = storedIn(JSON.stringify([{ id, time: "2026-12-25T10:00:00Z", hostname: "db.0.data", tags: setTags(set) }]));
   expect(stored.map(setLabelOf)).toEqual([{ set }]);
 });

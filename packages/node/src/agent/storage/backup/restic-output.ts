@@ -82,6 +82,7 @@ export function setTags(set: SetLabel | undefined, fullName?: string, allNodeVol
     ...application,
     ...volume,
     ...nodeVolumes,
+    ...(set.volumeCount === undefined ? [] : [`set-volume-count=${set.volumeCount}`]),
   ];
 }
 
@@ -99,6 +100,7 @@ export function setLabelOf(stored: Stored): { readonly set?: SetLabel } {
     instances: asCount(Number(tags.get("set-instances"))),
     inStep: tags.get("set-in-step") === "true",
     ...(nodeVolumes && { nodeVolumes }),
+    ...(tags.has("set-volume-count") && { volumeCount: asCount(Number(tags.get("set-volume-count"))) }),
   };
   const application = tags.get("set-application") ?? "";
   return { set: /^[a-z0-9-]{1,64}$/.test(application) ? { ...set, application } : set };
