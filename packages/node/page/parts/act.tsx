@@ -1,7 +1,18 @@
 /** How an act goes and how it has ended, with the buttons that cancel or undo it. `text/acts.ts` reads each kind from the cluster's rows. */
-import { isPast, shown } from "../data/state.ts";
+import { useRef } from "preact/hooks";
+import { isPast, shown, state } from "../data/state.ts";
 import { useServing, type ServingScope } from "../data/use-serving.ts";
-import { describeOutcome, describeServing, isRecent, type Act } from "../text/acts.ts";
+import {
+  describeOutcome,
+  describeServed,
+  describeServing,
+  describeUnwatched,
+  isFresh,
+  isRecent,
+  isUp,
+  type Act,
+  type Outcome,
+} from "../text/acts.ts";
 import { Bar, Mark, Time, type Children } from "./basics.tsx";
 
 /** The acts of "noun/id". A button with `follow` leads here. */
@@ -10,6 +21,9 @@ export const Acts = ({ of, children }: { readonly of?: string } & Children) => (
     {children}
   </div>
 );
+
+/** The id of the act that the person has asked for, if the cluster keeps no record of that request. */
+export const askedAct = (): string | undefined => (isPast() ? undefined : state.place.query["asked"]);
 
 interface Props extends Children {
   readonly of: Act;
@@ -22,12 +36,11 @@ interface Props extends Children {
 const detailsMax = 5;
 
 /** `children` are its buttons. */
-export function ActLine({ of: act, serves, stays = false, children }: Props) {
+export function ActLine({ of, serves, stays = false, children }: Props) {
+  const act = useFinalSuccess(of);
   const isCurrent = isRecent(act, shown().now);
-  const scope = isCurrent && act.state === "succeeded" && !isPast() ? serves : undefined;
-  const serving = useServing(scope);
+  const { ending, tone, lines } = useOutcome(act, isCurrent && !isPast() ? serves : undefined);
   if (!isCurrent && !stays) return null;
-  const { ending, tone, lines } = scope === undefined ? describeOutcome(act) : describeServing(serving.value, scope.application);
   const details = [...act.details, ...lines];
   return (
     <div class={`callout act ${tone}`}>
@@ -51,4 +64,32 @@ export function ActLine({ of: act, serves, stays = false, children }: Props) {
       <div class="tools">{children}</div>
     </div>
   );
+}
+
+/** Some acts are read from the state of instances. What happens to those later does not begin the act again. */
+function useFinalSuccess(act: Act): Act {
+  const success = useRef<Act>(undefined);
+  if (isPast()) return act;
+  if (act.state === "succeeded") success.current = act;
+  return success.current?.id === act.id ? success.current : act;
+}
+
+const verdictAgeMs = 10_000;
+
+/** The verdict on what serves belongs to an act from its end until visitors are served. An outage after that has another cause. */
+function useOutcome(act: Act, serves: ServingScope | undefined): Outcome {
+  const followed = useRef<string>(undefined);
+  const served = useRef<string>(undefined);
+  if (!isPast() && (isFresh(act, shown().now) || askedAct() === act.id)) followed.current = act.id;
+  const isAwaited = followed.current === act.id && served.current !== act.id;
+
+  const scope = act.state === "succeeded" ? serves : undefined;
+  const byRows = useServing(scope, { visit: false, maxAgeMs: verdictAgeMs });
+  const visits = isAwaited && isUp(byRows);
+  const byVisit = useServing(visits ? scope : undefined, { visit: true, maxAgeMs: verdictAgeMs });
+  if (scope === undefined) return describeOutcome(act);
+  if (isUp(byVisit)) served.current = act.id;
+  if (served.current === act.id) return describeServed(byRows, scope.application);
+  if (!isAwaited) return describeUnwatched(byRows, scope.application);
+  return describeServing(visits ? byVisit : byRows, scope.application);
 }

@@ -27,8 +27,11 @@ type ByAnswers<T> = T | ((answers: Answers) => T);
 export type Ending =
   /** The notice when it is done. */
   | { readonly done: ByAnswers<string> }
-  /** "noun/id" of the thing whose acts show how it goes on. */
-  | { readonly follow: ByAnswers<string> };
+  /**
+   * "noun/id" of the thing whose acts show how it goes on. `asked` is the id of an act of which the cluster keeps no record. The address
+   * keeps it, so that a reload does not lose the act.
+   */
+  | { readonly follow: ByAnswers<string>; readonly asked?: ByAnswers<string> };
 
 export type ActionProps = Offer & Ending;
 
@@ -69,18 +72,20 @@ async function perform(props: ActionProps, answers: Answers, running: Running) {
   const send = async () => void (await request(given(path, answers), { method, body: body?.(answers) ?? {} }));
   const result = await (run ?? send)(answers, running);
   const line = given(command, answers);
-  if ("follow" in props) showActsOf(given(props.follow, answers));
+  if ("follow" in props) showActsOf(given(props.follow, answers), given(props.asked, answers));
   else update({ notice: { text: given(props.done, answers), ...(line !== "" && { command: line }), tone: "good" } });
   return result;
 }
 
 /** Opens the thing's own page, unless this one has its acts. */
-function showActsOf(thing: string): void {
-  const acts = document.querySelector(`[data-acts-of="${CSS.escape(thing)}"]`);
-  if (acts === null) return goTo(placeOfThing(thing), null);
+function showActsOf(thing: string, asked: string | undefined): void {
+  // An act that the address names stands at the top of the page.
+  const selector = asked === undefined ? `[data-acts-of="${CSS.escape(thing)}"]` : ".acts";
+  if (asked !== undefined) goTo({ ...placeOfThing(thing), query: { asked } }, null);
+  else if (document.querySelector(selector) === null) return goTo(placeOfThing(thing), null);
   update({ notice: null });
   // The dialog closes first, which takes the view back to its button.
-  setTimeout(() => acts.scrollIntoView({ block: "nearest" }), 100);
+  setTimeout(() => document.querySelector(selector)?.scrollIntoView({ block: "nearest" }), 100);
 }
 
 export function Action(props: ActionProps) {

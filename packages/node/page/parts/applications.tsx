@@ -1,32 +1,12 @@
 /** Applications with their addresses and state, for the first screen and their list. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Serving } from "@aether/core/internal/delivery/application/serving";
 import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { href } from "../data/navigation.ts";
-import { isPast } from "../data/state.ts";
-import { useRead } from "../data/use-read.ts";
 import type { Application, ShownState } from "../text/applications.ts";
-import { withQuery } from "../text/place.ts";
 import { Status } from "./basics.tsx";
 
 export interface ServiceList {
   readonly services: readonly ServiceShown[];
   readonly next?: string;
-}
-
-/** The nouns whose changes show in a service. */
-export const serviceNouns = ["app-service", "deployment", "workload", "placement", "routing", "entrance", "agent", "alert"];
-
-/** No event says that requests fail. */
-const visitAgeMs = 30_000;
-
-/** The verdict on what serves. Only that on one application counts requests, because that may send one to each route. */
-export function useServing(application?: string, restFactor = 1): Serving | undefined {
-  const path = withQuery(apiPaths.findings.serving, application === undefined ? { visit: "false" } : { application });
-  const maxAgeMs = application === undefined ? Infinity : visitAgeMs;
-  const { value, problem } = useRead<Serving>(isPast() ? null : path, { nouns: serviceNouns, maxAgeMs, restFactor });
-  // An old verdict must not stand while there is no new one.
-  return problem === undefined ? value : undefined;
 }
 
 /** A TCP address, or one with a wildcard, leads nowhere. */

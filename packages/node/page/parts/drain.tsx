@@ -9,5 +9,5 @@ import { ActLine, Acts } from "./act.tsx";
 export function DrainAct({ node: { name, duty, left, agent } }: { readonly node: NodeAnswer }) {
   const work = useWorld<typeof NodeInstances.Type>(duty === "draining" ? apiPaths.workloads.onNode(name) : null, ["placement"]);
   const act = left ? null : describeDrain(duty, agent?.drainWaits ?? null, work.value?.instances.length ?? 0);
-  return <Acts of={`node/${name}`}>{act && <ActLine of={act} serves={{}} />}</Acts>;
+  return <Acts>{act && <ActLine of={act} serves={{}} />}</Acts>;
 }

@@ -3,19 +3,12 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { href } from "../data/navigation.ts";
 import { isPast, may } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
+import { serviceNouns, useServing } from "../data/use-serving.ts";
 import { groupApplications } from "../text/applications.ts";
 import { withQuery } from "../text/place.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted, numberText } from "../text/words.ts";
-import {
-  Addresses,
-  ApplicationLink,
-  serviceNouns,
-  ServiceState,
-  stateToRank,
-  useServing,
-  type ServiceList,
-} from "./applications.tsx";
+import { Addresses, ApplicationLink, ServiceState, stateToRank, type ServiceList } from "./applications.tsx";
 import { Card, Empty, Loaded, Status } from "./basics.tsx";
 import { Slot } from "./slot.tsx";
 
@@ -31,7 +24,7 @@ export function Running() {
     Infinity,
     restFactor,
   );
-  const serving = useServing(undefined, restFactor);
+  const serving = useServing({}, { visit: false, restFactor });
   const tools = [<Slot name="overview.tools" of={{}} />, <a href={href({ view: "applications" })}>All applications</a>];
   return (
     <Card title="Applications" tools={tools}>

@@ -40,6 +40,11 @@ export function isRecent({ state, at }: Act, now: number): boolean {
   return now - at < (state === "failed" ? dayMs : hourMs);
 }
 
+const freshMs = 5 * 60_000;
+
+/** It runs, or has ended so lately that an outage may be its doing. */
+export const isFresh = ({ state, at = -Infinity }: Act, now: number): boolean => state === "running" || now - at < freshMs;
+
 export interface Outcome {
   /** It follows the act's title. */
   readonly ending: string;
@@ -69,6 +74,18 @@ export function describeServing(serving: Serving | undefined, application: strin
     ...outcomes.succeeded,
     lines: application === undefined ? [] : [`${application} is stopped or in maintenance, wholly or in part`],
   };
+}
+
+export const isUp = (serving: Serving | undefined): boolean => serving?.state === "serves" || serving?.state === "paused";
+
+/** Of an act after which visitors were served. `serving` is the present verdict. */
+export const describeServed = (serving: Serving | undefined, application: string | undefined): Outcome =>
+  isUp(serving) ? describeServing(serving, application) : outcomes.succeeded;
+
+/** Of an act that had long ended when the page was opened. The cluster does not record whether visitors were served after it. */
+export function describeUnwatched(serving: Serving | undefined, application: string | undefined): Outcome {
+  const lines = serving?.state === "down" ? [`At present ${application ?? "something"} does not serve`] : [];
+  return { ending: "is complete", tone: "idle", lines };
 }
 
 /** The state of the whole, from those of its parts. Parts are cancelled because another has failed, so a failure ranks higher. */
@@ -186,6 +203,44 @@ export function listOrderActs(services: readonly ServiceShown[]): readonly Act[]
       details: own.flatMap(({ name, waitsFor }) => (waitsFor === null ? [] : `${name} waits for ${waitsFor}`)),
     }),
   );
+}
+
+export const scaleId = (id: string, total: number): string => `scale ${id} ${total}`;
+
+export interface Scaled {
+  /** Of the service or the workload. */
+  readonly id: string;
+  readonly name: string;
+  readonly total: number;
+  /** How many of them should run, and how many are ready. */
+  readonly wanted: number;
+  readonly ready: number;
+  /** Why instances are missing. */
+  readonly trouble: string | undefined;
+  readonly isFailing: boolean;
+}
+
+export function describeScale({ id, name, total, wanted, ready, trouble, isFailing }: Scaled): Act {
+  const act = { id: scaleId(id, total), title: `Scaling of ${name} to ${counted(total, "instance")}` };
+  if (ready === wanted) return { ...act, state: "succeeded", details: [] };
+  const details = [`${ready} of ${wanted} ready`, ...(trouble === undefined ? [] : [trouble])];
+  return { ...act, state: isFailing ? "failed" : "running", details };
+}
+
+export const removalId = (names: readonly string[]): string => `remove ${names.toSorted().join(" ")}`;
+
+/** A removed service leaves no row. So only `asked`, the id of the act that the person has asked for, tells of one that has gone. */
+export function describeRemoval(services: readonly ServiceShown[], asked = ""): Act | null {
+  const askedNames = /^remove ([a-z0-9 -]+)$/.exec(asked)?.[1]?.split(" ") ?? [];
+  const present = services.map(nameInApplication);
+  const gone = askedNames.filter((name) => !present.includes(name));
+  const leaving = services.filter(({ state }) => state === "removing");
+  const names = [...gone, ...leaving.map(nameInApplication)];
+  if (names.length === 0) return null;
+  const act = { id: removalId(names), title: `Removal of ${names.toSorted().join(", ")}` };
+  if (leaving.length === 0) return { ...act, state: "succeeded", details: ["The volumes stay"] };
+  const details = leaving.map((service) => `${nameInApplication(service)} has ${counted(service.ready, "ready instance")} left`);
+  return { ...act, state: "running", details };
 }
 
 export function describeCopy({ name, original, phase, fault, jobs, maskJob, starting }: AppCopyShown): Act {

@@ -5,6 +5,7 @@ import { useMemo } from "preact/hooks";
 import { call } from "../data/api.ts";
 import { isPast } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
+import { serviceNouns, useServing } from "../data/use-serving.ts";
 import type { View } from "../data/views.ts";
 import { ApplicationActs } from "../parts/application/acts.tsx";
 import { ApplicationBackups } from "../parts/application/backups.tsx";
@@ -15,10 +16,8 @@ import {
   Addresses,
   ApplicationLink,
   DeploymentState,
-  serviceNouns,
   ServiceState,
   stateToRank,
-  useServing,
   type ServiceList,
 } from "../parts/applications.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, ThingLink, Time } from "../parts/basics.tsx";
@@ -66,7 +65,7 @@ const wordsOf = ({ name, state, tenant, addresses, services }: Application): rea
 
 function Applications() {
   const read = useWorld<ServiceList>(apiPaths.applications.list, serviceNouns);
-  const serving = useServing();
+  const serving = useServing({}, { visit: false });
   const all = useMemo(() => groupApplications(read.value?.services ?? [], serving?.outages), [read.value, serving]);
   return (
     <>
@@ -104,7 +103,7 @@ function Applications() {
 
 function OneApplication({ id }: { readonly id: string }) {
   const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application: id }), serviceNouns);
-  const serving = useServing(id);
+  const serving = useServing({ application: id }, { visit: true, maxAgeMs: 30_000 });
   const application = groupApplications(read.value?.services ?? [], serving?.outages).find(({ name }) => name === id);
   const serves = application?.state === "running" && serving?.state === "serves";
   return (
@@ -113,6 +112,7 @@ function OneApplication({ id }: { readonly id: string }) {
         {application && <ServiceStops scope="Application" id={id} services={application.services} />}
         {application && <Slot name="application.tools" of={{ name: id, services: application.services }} />}
       </Heading>
+      {read.value && <ApplicationActs name={id} services={application?.services ?? []} />}
       <Loaded read={read}>
         {() => (application ? <Details application={application} /> : <Empty>There is no application {id}.</Empty>)}
       </Loaded>
@@ -135,7 +135,6 @@ function Details({ application }: { readonly application: Application }) {
   ];
   return (
     <>
-      <ApplicationActs application={application} />
       {application.outages.map(({ id, name: service, why }) => (
         <Callout key={id} tone="bad" text={`${service} does not serve: ${why}.`} />
       ))}

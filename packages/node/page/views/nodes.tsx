@@ -180,6 +180,7 @@ function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswe
       question={`Drain ${name}?`}
       kind="danger"
       follow={`node/${name}`}
+      asked="drain"
     >
       {({ keeps }) => (
         <>

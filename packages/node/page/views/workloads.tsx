@@ -18,6 +18,7 @@ import { Output } from "../parts/output.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { Filters, matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
+import { WorkloadActs } from "../parts/workload/acts.tsx";
 import { Definition, Secrets, Volumes } from "../parts/workload/definition.tsx";
 import { Usage } from "../parts/workload/usage.tsx";
 import { WhyCard } from "../parts/why.tsx";
@@ -120,6 +121,7 @@ function Workload({ id }: { readonly id: string }) {
         {read.value && <Slot name="workload.tools" of={{ workload: read.value }} />}
         {read.value && <Steering workload={read.value} />}
       </Heading>
+      {read.value && <WorkloadActs workload={read.value} />}
       <FindingsAbout things={[`workload/${id}`]} />
       <Loaded read={read}>{(workload) => <Details workload={workload} />}</Loaded>
     </>

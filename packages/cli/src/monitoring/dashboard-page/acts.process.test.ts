@@ -241,11 +241,13 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
     await aether(`proposal reject ${rival}`);
   });
 
-  it("takes the card Why away once its cause is mended", async () => {
+  it("blames no release for a later outage, and takes the card Why away once its cause is mended", async () => {
     await tab.goTo("#/applications/notes");
+    await tab.sees(/has succeeded.*notes serves/, act("Release of web"));
     await aether("ingress close a1");
     await tab.region("Why").waitFor();
-    await tab.sees("has ended, but notes does not serve", act("Release of web"));
+    await act("notes serves").waitFor({ state: "detached" });
+    expect(await act("Release of web").innerText()).toContain("has succeeded");
     await expectNoBarriers();
     await aether("ingress open a1");
     await tab.sees(/has succeeded.*notes serves/, act("Release of web"));
@@ -263,13 +265,43 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
     await act("Drain").waitFor({ state: "detached" });
   });
 
-  it("shows a backup as whole after the application was removed and deployed again", async () => {
-    await aether("app remove notes --yes");
+  it("follows a scaling to its end, also after a reload", async () => {
+    const clock =
+      'name = "clock"\ndeployment = { healthy_for = "0s", observe = "0s" }\n[[services]]\nname = "tick"\ncommand = "sleep 3000"\ncpu = 0.05\nmemory = "32MiB"';
+    await aether(`deploy ${write("clock.toml", clock)}`);
+    await tab.goTo("#/applications/clock");
+    await tab.button("Scale…").click();
+    await dialog().getByLabel("Instances").fill("2");
+    await tab.confirm("Scale");
+    await tab.page.reload();
+    await tab.sees(/has succeeded.*clock serves/, act("Scaling of tick to 2 instances"));
+    await expectNoBarriers();
+  });
+
+  it("follows a removal, and shows a backup as whole after the application was deployed again", async () => {
+    await tab.goTo("#/applications/notes");
+    await tab.button("Remove…").click();
+    await tab.sees("is left unused", dialog());
+    for (const box of await dialog().getByRole("checkbox").all()) await box.check();
+    await agree("Remove", "notes");
+    await tab.sees("has succeeded", act("Removal of web"));
+    await tab.page.reload();
+    await tab.sees("has succeeded", act("Removal of web"));
+    await expectNoBarriers();
     await aether(`deploy ${notesWith("white")}`);
     await tab.goTo("#/applications/notes");
     await tab.region("Backups").getByRole("combobox").selectOption(backup);
     await tab.sees(/2 volumes, .*moment/, tab.region("Backups"));
     expect(await tab.region("Backups").innerText()).not.toContain("lack");
     await expectNoBarriers();
+  });
+
+  it("shows a backup as whole after a volume was added, also when it was read from the repository", async () => {
+    const cache = '[[services]]\nname = "cache"\ncommand = "sleep 3000"\ncpu = 0.05\nmemory = "32MiB"\n';
+    const volumes = 'volumes = [{ name = "data", path = "data", size = "1MiB" }]';
+    await aether(`deploy ${write("more.toml", readFileSync(notesWith("white"), "utf8") + cache + volumes)}`);
+    expect(await aether("app backup list notes --refresh")).not.toContain("lacks");
+    await tab.region("Backups").getByRole("button", { name: "Restore…" }).click();
+    await tab.sees("the restore has no data for notes/cache.0.data, and changes nothing there", dialog());
   });
 });

@@ -133,6 +133,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.goTo("#/workloads/clock");
     await tab.button("Remove…").click();
     await confirm("Remove");
+    await tab.sees("Removal of clock has succeeded");
     await tab.button("Recover").waitFor();
   });
 
@@ -149,6 +150,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     expect(await typed("aether export workload/diary")).not.toContain("replicas = 2");
     await agree();
     await confirm("Scale");
+    await tab.sees("Scaling of diary to 2 instances has succeeded");
     await tab.sees("2 of 2");
 
     write({ "diary.toml": file("pages") });

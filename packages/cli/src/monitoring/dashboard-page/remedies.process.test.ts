@@ -173,7 +173,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     }
   });
 
-  it("shows a dead node as one finding, and recovers its data", async () => {
+  it("shows a dead node as one finding, and recovers its data, although the tab is reloaded halfway", async () => {
     await tab.goTo("#/");
     await tab.sees(
       /only copy of volume.*Also:.*It costs the writes since/,
@@ -182,7 +182,24 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     expect.soft(await tab.barriers()).toEqual([]);
     expect.soft((await aether("volume show notes/uploads")).stderr).toContain(`aether node recover ${dataNode}`);
     await press("What to do", "Recover");
-    await agree("Recover", /notes\/web.0.data: from backup \w+, .* later writes are lost/, dataNode);
+    await tab.sees(/notes\/web.0.data: from backup \w+, .* later writes are lost/, dialog());
+    await dialog().getByLabel(`Type ${dataNode} to confirm`).fill(dataNode);
+    // The tab is reloaded while it waits for the first of two restores.
+    const isWait = (address: URL): boolean => address.pathname.startsWith("/v1/volume-jobs/");
+    await tab.page.route(isWait, () => undefined);
+    const waiting = tab.page.waitForRequest((request) => isWait(new URL(request.url())));
+    await dialog().getByRole("button", { name: "Recover", exact: true }).click();
+    const job = new URL((await waiting).url()).pathname;
+    const left = job.includes("uploads") ? "notes/web.0.data" : "notes/uploads";
+    await tab.page.reload();
+    await tab.page.unrouteAll({ behavior: "ignoreErrors" });
+    await tab.sees(left, tab.region("What to do"));
+    await expect.poll(async () => (await aether("volume job list")).stdout, patiently).not.toMatch(/queued|running/);
+    await tab.keep("interrupted");
+    await press("What to do", "Recover");
+    await tab.sees(`${left}: from backup`, dialog());
+    expect(await dialog().getByRole("listitem").count()).toBe(1);
+    await agree("Recover", /later writes are lost/, dataNode);
     await expect.poll(() => visit(), patiently).toBe("rows: /saved/later");
   });
 

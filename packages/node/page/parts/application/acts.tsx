@@ -1,22 +1,28 @@
-/** How an application's releases, stops and starts go. Its backups and restores are on its card of backups. */
+/** How an application's releases, stops, starts, scalings and removals go. Its backups and restores are on its card of backups. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { state } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
-import type { Application } from "../../text/applications.ts";
-import { listOrderActs, listReleaseActs, type ReleaseAct } from "../../text/acts.ts";
+import { describeRemoval, describeScale, listOrderActs, listReleaseActs, type Act, type ReleaseAct } from "../../text/acts.ts";
 import { withQuery } from "../../text/place.ts";
-import { ActLine, Acts } from "../act.tsx";
+import { ActLine, Acts, askedAct } from "../act.tsx";
 import type { ServiceList } from "../applications.tsx";
 import { ThingLink } from "../basics.tsx";
 import { GoBack } from "../edit/tools.tsx";
 import { CopyAct } from "./copy.tsx";
 
-export function ApplicationActs({ application: { name, services } }: { readonly application: Application }) {
+/** `services` is empty once the application has gone. */
+export function ApplicationActs({ name, services }: { readonly name: string; readonly services: readonly ServiceShown[] }) {
+  const removal = describeRemoval(services, askedAct());
+  const scaling = services.map(describeServiceScale).find(({ id }) => id === askedAct());
   const isCopy = services[0]?.copyOf !== undefined;
   // A copy's first releases are steps of making it.
   const releases = listReleaseActs(services).filter((act) => !isCopy || act.services.some(({ previous }) => previous !== null));
   return (
     <Acts>
+      {removal && <ActLine key={removal.id} of={removal} serves={services.length === 0 ? undefined : { application: name }} />}
+      {scaling && <ActLine key={scaling.id} of={scaling} serves={{ application: name }} />}
       {isCopy && <CopyAct name={name} />}
       {listOrderActs(services).map((act) => (
         <ActLine key={act.id} of={act} />
@@ -26,6 +32,21 @@ export function ApplicationActs({ application: { name, services } }: { readonly 
       ))}
     </Acts>
   );
+}
+
+function describeServiceScale(service: ServiceShown): Act {
+  const { name: id, total, ready, stoppedInstances = [], trouble, failing } = service;
+  const wanted = service.state === "stopped" ? 0 : total - stoppedInstances.length;
+  return describeScale({
+    id,
+    name: nameInApplication(service),
+    total,
+    wanted,
+    // During a release both sides run.
+    ready: service.state === "deploying" ? Math.min(ready, wanted) : ready,
+    trouble: failing?.reason ?? trouble ?? undefined,
+    isFailing: failing !== undefined,
+  });
 }
 
 /** The release of one request, until another has taken its place. */

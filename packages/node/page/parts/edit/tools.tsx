@@ -9,10 +9,10 @@ import { goTo, href } from "../../data/navigation.ts";
 import { mayChange, shown, state } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
 import type { Slots } from "../../data/views.ts";
+import { removalId, scaleId } from "../../text/acts.ts";
 import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
 import { placeOfThing, withQuery, type Place } from "../../text/place.ts";
-import { counted } from "../../text/words.ts";
 import { Action } from "../action.tsx";
 import type { ServiceList } from "../applications.tsx";
 import { Callout, type Children } from "../basics.tsx";
@@ -59,7 +59,8 @@ export function WorkloadTools({ workload }: Slots["workload.tools"]) {
           path={apiPaths.workloads.remove(name)}
           kind="danger"
           question={`Remove ${name}?`}
-          done={`${name} is being removed.`}
+          follow={`workload/${name}`}
+          asked={removalId([name])}
         >
           <p>Its instances end. Its volumes stay, and it can be recovered for 7 days.</p>
           <StakesOf commands={[{ type: "RemoveWorkload", id: name }]} />
@@ -100,7 +101,8 @@ export function ScaleWorkload({
       path={apiPaths.workloads.declare(name)}
       run={run}
       question={`Scale ${name}`}
-      done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
+      follow={`workload/${name}`}
+      asked={({ count }) => scaleId(name, Number(count))}
     >
       {({ count }: Answers) => (
         <>
@@ -209,7 +211,8 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
         run={remove}
         kind="danger"
         question={`Remove ${name}?`}
-        done={({ service }) => `${service || name} is being removed.`}
+        follow={id}
+        asked={(answers) => removalId(meant(answers).map(nameInApplication))}
       >
         {({ service }: Answers) => <Removal name={name} services={live} chosen={service} />}
       </Action>
@@ -281,7 +284,8 @@ export function ScaleService({ service, total }: { readonly service: ServiceShow
       path={apiPaths.applications.scale(id)}
       run={run}
       question={`Scale ${name}`}
-      done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
+      follow={`application/${service.application}`}
+      asked={({ count }) => scaleId(id, Number(count))}
     >
       {(answers: Answers) => (
         <>

@@ -40,6 +40,9 @@ export const RecoverNode = ({ node }: { readonly node: string }) => (
       <>
         <p>Unless {node} answers from a new machine, this takes your word that its host is off, and stays off.</p>
         <PlanLines lines={[...plan.map((volume) => formatRecovery(volume, shown().now)), ...warnOfOlderFiles(plan)]} />
+        <p>
+          This tab requests one volume after the other. If you close or reload it, press Recover again for those that are left.
+        </p>
         <TypedName name={node} />
       </>
     )}

@@ -1,8 +1,21 @@
 /** The page's words for acts, for the plan of a restore, and its choice on a timeline. */
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { SetShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { expect, it } from "vitest";
-import { chooseJobActs, describeRestoration, describeServing, isRecent, listJobActs } from "../../../page/text/acts.ts";
+import {
+  chooseJobActs,
+  describeRemoval,
+  describeRestoration,
+  describeScale,
+  describeServed,
+  describeServing,
+  describeUnwatched,
+  isFresh,
+  isRecent,
+  listJobActs,
+  removalId,
+} from "../../../page/text/acts.ts";
 import { describeChange } from "../../../page/text/restore-plan.ts";
 import { pickMoment } from "../../../page/text/timeline.ts";
 
@@ -65,6 +78,36 @@ it("work that is done is a success only once the application serves, or is stopp
   const states = ["starting", "down", "serves", "paused"] as const;
   const tones = states.map((state) => describeServing({ state, outages: [] }, "shop").tone);
   expect([describeServing(undefined, "shop").tone, ...tones]).toEqual(["busy", "busy", "bad", "good", "good"]);
+});
+
+it("an outage is not the outcome of an act that has served, or that ended long ago", () => {
+  const [act] = listJobActs([job("db.0.data.0000000a", {})]);
+  expect([60_000, hourMs / 2].map((now) => isFresh(act!, now))).toEqual([true, false]);
+  const down = { state: "down", outages: [] } as const;
+  expect(describeServed(down, "shop")).toEqual({ ending: "has succeeded", tone: "good", lines: [] });
+  expect(describeUnwatched(down, "shop")).toEqual({
+    ending: "is complete",
+    tone: "idle",
+    lines: ["At present shop does not serve"],
+  });
+});
+
+it("a scaling runs until just so many instances are ready, and says why they are not", () => {
+  const web = { id: "web", name: "web", total: 3, wanted: 3, trouble: undefined, isFailing: false };
+  expect([2, 3, 4].map((ready) => describeScale({ ...web, ready }).state)).toEqual(["running", "succeeded", "running"]);
+  expect(describeScale({ ...web, ready: 2, trouble: "it has crashed", isFailing: true })).toMatchObject({
+    state: "failed",
+    details: ["2 of 3 ready", "it has crashed"],
+  });
+});
+
+it("a removal runs until its last service has gone, and is none of a service that is there again", () => {
+  const db = (state: ServiceShown["state"]) => ({ name: "db", fullName: "shop/db", state, ready: 1 }) as ServiceShown;
+  const asked = removalId(["web", "db"]);
+  expect(describeRemoval([db("removing")], asked)).toMatchObject({ id: asked, state: "running" });
+  expect(describeRemoval([], asked)).toMatchObject({ id: asked, title: "Removal of db, web", state: "succeeded" });
+  expect(describeRemoval([db("running")], removalId(["db"]))).toBeNull();
+  expect(describeRemoval([], "remove <b>")).toBeNull();
 });
 
 it.each([
