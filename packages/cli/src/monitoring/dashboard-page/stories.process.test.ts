@@ -137,6 +137,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.sees(`${markup} → calm`);
     expect(await tab.barriers()).toEqual([]);
     await tab.button("Restore…").click();
+    await tab.sees(`${markup} → calm`, tab.page.getByRole("dialog"));
     await confirm("Restore");
     await tab.sees(/Restore of the cluster's state to backup \w+ has (succeeded|ended)/);
     await expect.poll(() => typed("aether setting show motto"), { interval: 500 }).toContain("calm");
