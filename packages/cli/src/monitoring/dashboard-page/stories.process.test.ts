@@ -271,7 +271,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
       expect(await viewer.page.evaluate("document.documentElement.scrollWidth"), view).toBe(360);
       if (lists.includes(view)) expect(await viewer.barriers(), view).toEqual([]);
     }
-    await viewer.sees(/workload odd.*is removed/, viewer.page.getByRole("row"));
+    await viewer.sees("workload odd is removed", viewer.page.getByRole("listitem"));
     await viewer.button("Sign out").click();
     await viewer.sees("You have signed out");
     await viewer.page.reload();

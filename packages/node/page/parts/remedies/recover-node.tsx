@@ -15,9 +15,11 @@ import {
 } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { call, failure, problemOf } from "../../data/api.ts";
 import { shown } from "../../data/state.ts";
 import { aether } from "../../text/command.ts";
+import { volumeNameOf } from "../../text/volumes.ts";
 import type { Running } from "../action.tsx";
 import { TypedName } from "../guards.tsx";
 import { PlanLines, PlannedAction } from "../planned-action.tsx";
@@ -96,7 +98,7 @@ async function recover(node: string, plan: readonly VolumeRecovery[], { report }
     awaitPromotion: (volume, _from, to) => awaitPromotion(volume, to, reportWait),
     requestJob: async (volume, task, consent) =>
       (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), { task, ...consent })).answer.job,
-    awaitRestore: (job) => awaitRestore(job, (why) => reportWait(`${job}: ${why}`)),
+    awaitRestore: (job) => awaitRestore(job, reportWait),
     describeFailure: (error) => problemOf(error).message,
   };
   const notBack = (await bringVolumesBack(client, plan)).map(({ what, command }) => `${what} (${command})`);
@@ -113,7 +115,7 @@ async function isStillLost(node: string, id: string): Promise<boolean> {
 }
 
 async function awaitPromotion(id: string, to: string, reportWait: (why: string) => void): Promise<void> {
-  reportWait(`${to} unpacks and verifies its copy of ${id}`);
+  reportWait(`${to} unpacks and verifies its copy of ${shownVolumeName(await readVolume(id))}`);
   while ((await readVolume(id)).replication?.promoting === true) await pause();
   if ((await readVolume(id)).node !== to) throw failure(`${to} could not use its copy`, "");
 }
@@ -129,6 +131,6 @@ async function awaitRestore(id: string, reportWait: (why: string) => void): Prom
       await post(apiPaths.volumeBackups.cancel(id), {});
       throw failure(waiting ?? "", "");
     }
-    reportWait(waiting ?? "it is being restored");
+    reportWait(`${volumeNameOf(job)}: ${waiting ?? "it is being restored"}`);
   }
 }
