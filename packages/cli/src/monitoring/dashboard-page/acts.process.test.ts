@@ -242,6 +242,7 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
   });
 
   it("blames no release for a later outage, and takes the card Why away once its cause is mended", async () => {
+    await aether(`deploy ${notesWith("pink")}`);
     await tab.goTo("#/applications/notes");
     await tab.sees(/has succeeded.*notes serves/, act("Release of web"));
     await aether("ingress close a1");
