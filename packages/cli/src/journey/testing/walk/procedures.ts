@@ -89,7 +89,7 @@ export async function purge({ nodes, site, aether }: Scene, { owner, presence, s
   for (const { name } of secrets) if (name.startsWith(`${owner}/`)) await aether(`secret remove ${name}`);
 }
 
-/** A backup from before the job's first run lacks a volume. The manual then says to restore the services one by one. */
+/** A backup from before the job's first run has no part for the job's volume. Its services are restored one by one. */
 export const fitsWhole = (application: Application, backup: Pick<Backup, "hasReports">): boolean =>
   backup.hasReports || !application.hasReports;
 
