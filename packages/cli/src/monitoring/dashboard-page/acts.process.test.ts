@@ -267,8 +267,13 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }]`;
   });
 
   it("follows a scaling to its end, also after a reload", async () => {
-    const clock =
-      'name = "clock"\ndeployment = { healthy_for = "0s", observe = "0s" }\n[[services]]\nname = "tick"\ncommand = "sleep 3000"\ncpu = 0.05\nmemory = "32MiB"';
+    const clock = `name = "clock"
+deployment = { healthy_for = "0s", observe = "0s" }
+[[services]]
+name = "tick"
+command = "sleep 3000"
+cpu = 0.05
+memory = "32MiB"`;
     await aether(`deploy ${write("clock.toml", clock)}`);
     await tab.goTo("#/applications/clock");
     await tab.button("Scale…").click();
