@@ -216,14 +216,14 @@ export interface Scaled {
   readonly wanted: number;
   readonly ready: number;
   /** Why instances are missing. */
-  readonly trouble: string | undefined;
+  readonly reason: string | undefined;
   readonly isFailing: boolean;
 }
 
-export function describeScale({ id, name, total, wanted, ready, trouble, isFailing }: Scaled): Act {
+export function describeScale({ id, name, total, wanted, ready, reason, isFailing }: Scaled): Act {
   const act = { id: scaleId(id, total), title: `Scaling of ${name} to ${counted(total, "instance")}` };
   if (ready === wanted) return { ...act, state: "succeeded", details: [] };
-  const details = [`${ready} of ${wanted} ready`, ...(trouble === undefined ? [] : [trouble])];
+  const details = [`${ready} of ${wanted} ready`, ...(reason === undefined ? [] : [reason])];
   return { ...act, state: isFailing ? "failed" : "running", details };
 }
 

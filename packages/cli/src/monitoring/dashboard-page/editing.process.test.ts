@@ -112,7 +112,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await confirm("Apply");
     await tab.sees("1 of 1");
     await scale(3);
-    await tab.sees("aether workload scale clock --instances 3", tab.page.locator(".notice"));
+    await tab.sees("Scaling of clock to 3 instances has succeeded");
     await tab.sees("3 of 3");
     await tab.sees("Instance clock.2", tab.region("Timeline"));
     expect(await typed("aether export workload/clock")).toMatch(/^(?=[^]*priority = 70)[^]*replicas = 3/);

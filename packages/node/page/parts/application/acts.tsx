@@ -44,7 +44,7 @@ function describeServiceScale(service: ServiceShown): Act {
     wanted,
     // During a release both sides run.
     ready: service.state === "deploying" ? Math.min(ready, wanted) : ready,
-    trouble: failing?.reason ?? trouble ?? undefined,
+    reason: failing?.reason ?? trouble ?? undefined,
     isFailing: failing !== undefined,
   });
 }

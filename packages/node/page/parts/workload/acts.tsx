@@ -27,7 +27,7 @@ function describeSize(workload: WorkloadShown): Act {
     total: spec.replicas,
     wanted: desired,
     ready,
-    trouble: waiting?.reasons[0]?.text,
+    reason: waiting?.reasons[0]?.text,
     isFailing: shownState(workload) === "failing",
   });
 }

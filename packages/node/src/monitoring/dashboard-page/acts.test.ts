@@ -93,9 +93,9 @@ it("an outage is not the outcome of an act that has served, or that ended long a
 });
 
 it("a scaling runs until just so many instances are ready, and says why they are not", () => {
-  const web = { id: "web", name: "web", total: 3, wanted: 3, trouble: undefined, isFailing: false };
+  const web = { id: "web", name: "web", total: 3, wanted: 3, reason: undefined, isFailing: false };
   expect([2, 3, 4].map((ready) => describeScale({ ...web, ready }).state)).toEqual(["running", "succeeded", "running"]);
-  expect(describeScale({ ...web, ready: 2, trouble: "it has crashed", isFailing: true })).toMatchObject({
+  expect(describeScale({ ...web, ready: 2, reason: "it has crashed", isFailing: true })).toMatchObject({
     state: "failed",
     details: ["2 of 3 ready", "it has crashed"],
   });
