@@ -82,25 +82,14 @@ export async function reportEnd(
 /** Tells its progress on stderr until it ends: on a terminal as the picture, drawn in place, and elsewhere as lines. */
 export function watchOperation(api: Api, id: string, shell: Shell): Promise<OperationAnswer> {
   const tell = shell.errIsTerminal ? pictureInPlace(shell) : changeLines(shell);
-  return watchToEnd(shell, "it", id, () => readOperation(api, id, listedMax), tell);
-}
-
-/** Reads and tells until the work has ended. `subject` begins the hint after Ctrl-C. */
-export function watchToEnd<A extends { readonly endedAt: number | null }>(
-  shell: Shell,
-  subject: string,
-  id: string,
-  read: () => Promise<A>,
-  tell: (now: A) => void,
-): Promise<A> {
-  const watch = async (): Promise<A> => {
-    for await (const { now } of poll(shell, read)) {
+  const watch = async (): Promise<OperationAnswer> => {
+    for await (const { now } of poll(shell, () => readOperation(api, id, listedMax))) {
       tell(now);
       if (now.endedAt !== null) return now;
     }
     throw new Error("a poll does not end");
   };
-  const hint = `${subject} goes on; follow it: aether operation show ${id} --watch; or: aether operation cancel ${id}`;
+  const hint = `it goes on; follow it: aether operation show ${id} --watch; or: aether operation cancel ${id}`;
   return untilInterrupted(shell, watch, hint);
 }
 
