@@ -1,4 +1,5 @@
 /** The commands of backups and snapshots, against a member whose jobs all end at once. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { describe, expect, it } from "vitest";
 import { parseCommandLine } from "./base/terminal/parse.ts";
 import { processShell } from "./base/terminal/shell.ts";
@@ -35,6 +36,7 @@ class Member {
   keptOfWal = kept;
   backupLabel: object = {};
   deadNode: string | undefined;
+  frontPageFails: "always" | "afterwards" | undefined;
   lastBody: object = {};
   /** After a request, the instance is not ready for so many reads. */
   readsUntilReady = 0;
@@ -70,7 +72,7 @@ class Member {
   }
 
   #read(path: string): object {
-    if (path.startsWith("/v1/serving")) return { outages: this.#listOutages() };
+    if (path.startsWith("/v1/serving")) return { outages: [...this.#listOutages(), ...this.#listFailingPages(path)] };
     if (path.startsWith("/v1/names")) return { names: [] };
     if (path.startsWith("/v1/volume-jobs/")) return { ...this.job, jobs: [this.job] };
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
@@ -85,6 +87,8 @@ class Member {
         undo: null,
         timePlan: this.timePlan,
       };
+    if (path.startsWith("/v1/workloads/db/snapshots"))
+      return { snapshots: [{ name: "old", instance: "db.0", at: 1, disks, changes: [], unusable: null }] };
     if (path.startsWith("/v1/vm-backups/")) return { disks: disks.map((volume) => ({ volume })) };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     if (this.requests.length > 0 && this.closingBackups-- > 0)
@@ -98,6 +102,12 @@ class Member {
   #listOutages(): readonly object[] {
     if (this.readsUntilReady > 0) this.readsUntilReady--;
     return this.readsUntilReady === 0 ? [] : [{ id: "db", name: "db", why: "it starts", outlook: "starting" }];
+  }
+
+  #listFailingPages(path: string): readonly object[] {
+    const fails = this.frontPageFails === "always" || (this.frontPageFails === "afterwards" && this.requests.length > 0);
+    const page = { id: "api", name: "api", why: "api.test/ answers with the status 500", rule: "route-failing", command: "" };
+    return fails && !path.includes("visit=false") ? [{ ...page, outlook: "failing" }] : [];
   }
 
   #readWorkload(): object {
@@ -245,6 +255,27 @@ describe("the restore of an application", () => {
     expect(failure.message).toContain("does not reach back");
     expect(failure.hint.includes("without a zone is UTC")).toBe(remindsOfUtc);
     expect(member.printed).not.toContain("is taken");
+  });
+
+  it.for([
+    { line: "volume restore db.0.data", restore: restoreVolume, state: "running", fails: true },
+    { line: "volume restore db.0.data", restore: restoreVolume, state: "stopped", fails: false },
+    { line: "workload restore db --snapshot old", restore: restoreMachine, state: "running", fails: true },
+  ])("the plan of $line says whether requests fail while it is $state", async ({ line, restore, state, fails }) => {
+    const member = new Member();
+    member.state = state;
+    await restore(member.open(`${line} --yes --detach`));
+    expect(member.printed.includes("requests that need this data fail")).toBe(fails);
+  });
+
+  it.for([
+    { frontPageFails: "always", ending: "done" },
+    { frontPageFails: "afterwards", ending: "the data is restored, but api fails" },
+  ] as const)("with a front page that fails $frontPageFails ends with: $ending", async ({ frontPageFails, ending }) => {
+    const member = new Member();
+    member.frontPageFails = frontPageFails;
+    const restored = restoreApplication(member.open("app restore shop --yes --timeout 1s"));
+    expect(await restored.then(() => "done", errorText)).toBe(ending);
   });
 
   it("with --dry-run prints the plan, and requests nothing", async () => {

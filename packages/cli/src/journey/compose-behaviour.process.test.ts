@@ -16,9 +16,9 @@ const obstacle = labObstacle() ?? (hasRegistry() && hasOracle ? null : "it needs
 const chosen = process.env["AETHER_TEST_PROJECTS"]?.split(",");
 const inTurn = { concurrent: false, timeout: 900_000 };
 
-/** The later tests use the project `proxy`. */
-const projects = readProjects().filter(({ name }) => name === "proxy" || (chosen?.includes(name) ?? true));
-const proxy = projects.filter(({ name }) => name === "proxy");
+/** The later tests use these projects. */
+const isResolving = ({ name }: { readonly name: string }): boolean => name === "proxy" || name === "own-resolver";
+const projects = readProjects().filter((project) => isResolving(project) || (chosen?.includes(project.name) ?? true));
 
 const agentPid = "$(systemctl show --property MainPID --value aetherd-agent | grep -vx 0)";
 const outages = {
@@ -60,13 +60,17 @@ function testEngine(engine: Engine, outcome: string, expectRules: (machine: Prob
 
   for (const [state, { begin, end }] of Object.entries(outages))
     it(`services and outside names resolve while the agent ${state}`, inTurn, async () => {
-      const askProxy = async () => (await machine.ask(runner, proxy))["proxy_proxy"] ?? {};
-      const { answered, ...before } = await askProxy();
+      const ask = () => machine.ask(runner, projects.filter(isResolving));
+      const earlier = await ask();
       await machine.run(begin);
-      const during = await askProxy();
+      const later = await ask();
       await machine.run(end);
-      expect(during["answered"]).not.toBe(answered);
-      expect(during).toMatchObject({ ...before, "resolve app": "1", "resolve outside.test": "1" });
+      for (const probe of ["proxy_proxy", "own-resolver_app"]) {
+        const { answered, ...before } = earlier[probe] ?? {};
+        expect(later[probe]?.["answered"]).not.toBe(answered);
+        expect(later[probe]).toMatchObject({ ...before, "resolve outside.test": "1" });
+      }
+      expect(later["proxy_proxy"]).toMatchObject({ "resolve app": "1" });
     });
 
   it(`the engine's firewall rules ${outcome}`, inTurn, () => expectRules(machine));

@@ -1,6 +1,7 @@
 /** What a container writes outside its volumes, under each real engine. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { hasRegistry } from "@aether/node/internal/testing/image-registry";
 import { ProbeMachine } from "./testing/probe/machine.ts";
 import { formCluster } from "./testing/probe/under-aether.ts";
@@ -22,6 +23,16 @@ cpu = 0.1
 memory = "${memory}"
 environment = { WORD = "\${secrets:notes/word}" }
 ports = [{ name = "http", to = 8000 }]`;
+
+/** The image has a file in /data. */
+const idleFile = `name = "idle"
+image = "docker.io/library/probe:settings"
+command = ["sh", "-c", "trap 'exit 0' TERM; busybox sleep 9999 & wait"]
+user = "0"
+cpu = 0.1
+memory = "32MiB"
+ports = [{ name = "http", to = 8000 }]
+volumes = [{ name = "image-data", path = "/data", fill = "image" }]`;
 
 describe.skipIf(obstacle !== null).concurrent.each(["podman", "docker"] as const)("a container under %s", (engine) => {
   let machine: ProbeMachine;
@@ -80,5 +91,13 @@ describe.skipIf(obstacle !== null).concurrent.each(["podman", "docker"] as const
     await aether("workload remove notes");
     await eventually(async () => expect(await listContainers()).toBe(""), 30_000);
     expect(await machine.run(`${engine} volume ls --quiet`)).toBe("");
+  });
+
+  it("has an empty volume for its image's VOLUME, until it writes there", inTurn, async () => {
+    const readVolume = () => machine.rented.operator.json<VolumeShown>("volume", "show", "idle.0.image-data");
+    await aether(`run ${machine.rented.writeFile("idle.toml", idleFile)}`);
+    await eventually(async () => expect((await readVolume()).isEmpty).toBe(true), 120_000);
+    await aether("exec idle -- busybox touch /data/first");
+    await eventually(async () => expect((await readVolume()).isEmpty).toBeUndefined(), 30_000);
   });
 });

@@ -51,9 +51,9 @@ export const featureTable = {
   cloudDisks: { level: 9, agents: true, title: "volumes on a cloud's disks" },
   machineLabels: { level: 9, agents: true, title: "labels for the zone, size and spot of a cloud's nodes" },
   fixedProxies: { level: 9, agents: true, title: "entrances whose kind of proxy does not depend on what is installed" },
-  heldRequests: { level: 9, title: "requests that the entrances hold while a service restarts" },
+  heldRequests: { level: 9, agents: true, title: "requests that the entrances hold while a service restarts" },
   nodeScaling: { level: 9, title: "pools whose nodes follow demand" },
   folderModes: { level: 9, agents: true, title: "volumes whose mode has setgid or sticky" },
   lostVolumes: { level: 9, title: "records of the volumes that a deleted machine has taken along" },
-  emptyVolumes: { level: 9, title: "empty volumes of images that tie no instance to a node" },
+  emptyVolumes: { level: 9, agents: true, title: "empty volumes of images that tie no instance to a node" },
 } as const satisfies Record<string, FeatureDeclaration>;

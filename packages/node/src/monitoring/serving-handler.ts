@@ -15,19 +15,20 @@ import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
-import { visitService } from "../delivery/routing/visit.ts";
+import { visitFrontPages, visitService } from "../delivery/routing/visit.ts";
 
 type Parts = WorldParts & Pick<AgentParts, "agents">;
 
 export function servingHandler(): Handler<Parts> {
   const running = new Map<string, Promise<Visit>>();
   /** Requests share a visit that is under way, so that no reader can flood a service. */
-  const visit = ({ store, agents }: Parts, service: string): Promise<Visit> =>
-    running.getOrInsertComputed(service, () =>
-      visitService({ world: store.world, ask: (question) => agents.ask(question), sleep }, service).finally(() =>
-        running.delete(service),
-      ),
+  function visit({ store, agents }: Parts, service: string, kind: string): Promise<Visit> {
+    const key = `${kind} ${service}`;
+    const begin = kind === "front-page" ? visitFrontPages : visitService;
+    return running.getOrInsertComputed(key, () =>
+      begin({ world: store.world, ask: (question) => agents.ask(question), sleep }, service).finally(() => running.delete(key)),
     );
+  }
 
   return handle(findingRoutes.routes.serving, async (parts: Parts, { query, caller }) => {
     const index = await readPoint(parts, "linearizable");
@@ -36,7 +37,9 @@ export function servingHandler(): Handler<Parts> {
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
     const toVisit = query.visit === "false" ? [] : listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
-    const visits = await Promise.all(toVisit.map(async (id) => [id, visitFor(caller, await visit(parts, id))] as const));
+    const visits = await Promise.all(
+      toVisit.map(async (id) => [id, visitFor(caller, await visit(parts, id, query.visit ?? "true"))] as const),
+    );
     return { index, ...decideServing(world, ids, new Map(visits), parts.clock()) };
   });
 }

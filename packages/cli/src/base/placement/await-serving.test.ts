@@ -19,11 +19,12 @@ const errors = {
 type Outages = readonly { readonly why: string; readonly rule?: string }[];
 
 /** The cluster has the outages `before`, then `during` for `duringMs`, and then `after`. */
-async function change(before: Outages, during: Outages, after: Outages, duringMs = 5_000) {
+async function change(before: Outages, during: Outages, after: Outages, duringMs = 5_000, frontPages: Outages = []) {
   vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
   let readOutages = (): Outages => before;
   const call = async (_method: string, path: string) => {
+    if (path.includes("visit=front-page")) return { state: "down", outages: frontPages };
     const outages = readOutages().filter(({ rule }) => rule === undefined || path.includes("visit=true"));
     return { state: outages.length === 0 ? "serves" : "down", outages };
   };
@@ -64,6 +65,12 @@ it("a change fails if the instances are ready afterwards, and the requests fail"
 it("requests that have failed before the change are a warning", async () => {
   const ended = await change([errors], [starting], [{ ...errors, why: "at another path" }]);
   expect(ended).toEqual({ code: exit.done, printed: expect.stringMatching(/^warning: still down/), seconds: 5 });
+});
+
+it("a front page that has failed while the visitors were served fails nothing, and other errors still do", async () => {
+  const frontPage = { ...errors, why: "api.test/ answers with the status 500" };
+  expect(await change([], [starting], [frontPage], 5_000, [frontPage])).toMatchObject({ code: exit.done });
+  expect(await change([], [starting], [errors], 5_000, [frontPage])).toMatchObject({ code: exit.notReady });
 });
 
 it("a lost entrance is a warning", async () => {

@@ -15,6 +15,8 @@ export interface Awaiting {
   readonly scope?: ServingScope;
   /** What was wrong before the command. It is listed, but fails nothing, and is waited for only once its cause has changed. */
   readonly before?: readonly Outage[];
+  /** Front pages that failed before the command, as that of an API may always do. They are waited for and listed, but fail nothing. */
+  readonly failedPages?: readonly Outage[];
   /** What is none of the command's business. It is not even listed. */
   readonly ignores?: (outage: Outage) => boolean;
   readonly withinMs?: number | undefined;
@@ -34,6 +36,8 @@ export const servingMs = 300_000;
 const beforeWarningMs = 120_000;
 /** What fails gets this long after all else has started. That covers the next auction, and the restart of a client whose database was away. */
 const failingMs = 30_000;
+/** An entrance may wait for a front page that hangs. */
+const visitMs = 30_000;
 const shownMax = 50;
 /** So many names fit into a query. */
 const namesMax = 100;
@@ -45,10 +49,19 @@ export async function readOutages(api: Api, volume?: string): Promise<readonly O
   return (await allItems(api, outagesRoute, { where: { volume } })).items;
 }
 
-export function readServing(api: Api, scope: ServingScope = {}, visit: "true" | "false" = "true"): Promise<Serving> {
+export function readServing(
+  api: Api,
+  scope: ServingScope = {},
+  visit: "true" | "false" | "front-page" = "true",
+): Promise<Serving> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
   const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
-  return clientOf(api).findings.serving({ query });
+  return clientOf(api).findings.serving({ query, timeoutMs: visitMs });
+}
+
+export async function readFailedPages(api: Api, scope: ServingScope): Promise<readonly Outage[]> {
+  const serving = await orNull(readServing(api, scope, "front-page"));
+  return serving?.outages.filter(failsRequests) ?? [];
 }
 
 /** Warns of what is still down. The caller decides whether that fails the command. */
@@ -78,25 +91,35 @@ export function failIfDown(done: string, [first]: readonly Outage[], undo?: stri
  * or entrances before is left out: it may wait for several secrets, and a drain must be possible while it is down.
  */
 export async function prepareEnding(api: Api, shell: Shell, scope: ServingScope, withinMs = servingMs) {
-  const before = (await orNull(readServing(api, scope)))?.outages ?? [];
+  const [serving, failedPages] = await Promise.all([orNull(readServing(api, scope)), readFailedPages(api, scope)]);
+  const before = serving?.outages ?? [];
   const ownerOf = ({ application, id }: Outage): string => application ?? id;
   const alreadyDown = new Set(before.filter((outage) => !failsRequests(outage)).map(ownerOf));
   return async (done: string, isAgreed = (_outage: Outage): boolean => false): Promise<void> => {
     const ignores = (outage: Outage): boolean => alreadyDown.has(ownerOf(outage)) || isAgreed(outage);
-    const { unexpected } = await awaitServing(api, shell, { scope, before, ignores, withinMs, closingLine: "it serves again" });
+    const { unexpected } = await awaitServing(api, shell, {
+      scope,
+      before,
+      failedPages,
+      ignores,
+      withinMs,
+      closingLine: "it serves again",
+    });
     failIfDown(done, unexpected);
   };
 }
 
 async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; hasWaited: boolean }> {
-  const { scope, before = [], ignores = () => false, withinMs = beforeWarningMs } = awaiting;
+  const { scope, before = [], failedPages = [], ignores = () => false, withinMs = beforeWarningMs } = awaiting;
   let lastStartingAt = performance.now();
   let unchanged = before;
   let hasWaited = false;
 
   // No such command brings a lost entrance back.
-  const isUnexpected = ({ id, rule }: Outage): boolean =>
-    rule !== "routes-unserved" && !before.some((earlier) => earlier.id === id);
+  const isUnexpected = ({ id, rule, why }: Outage): boolean =>
+    rule !== "routes-unserved" &&
+    !before.some((earlier) => earlier.id === id) &&
+    !failedPages.some((page) => page.id === id && page.why === why);
 
   async function read(visit: "true" | "false") {
     const { state, outages } = await readServing(api, scope, visit);

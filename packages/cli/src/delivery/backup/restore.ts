@@ -18,6 +18,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { findCause } from "../../storage/backup/api.ts";
 import { parseSelector, requireSnapshot } from "../../storage/backup/choose.ts";
+import { failingRequestsLine } from "../../storage/backup/plan.ts";
 import type { Restore, RestoreWork } from "../../storage/backup/subject.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
 import { chooseReplay, chooseSet } from "./choose.ts";
@@ -128,7 +129,7 @@ function planChoice(
   return {
     volumes,
     undoNeeds: volumes.filter((volume) => shown.unfilled?.includes(volume) !== true),
-    plan: `${plan}requests that need this data fail from the stop of its instances until they are ready again\n`,
+    plan: plan + failingRequestsLine,
     question: `this replaces the data of ${countText(volumes)} of ${name} with ${what}, and stops their instances meanwhile`,
     request,
   };

@@ -2,7 +2,7 @@
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { Api } from "../../base/context/api.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
-import { awaitServing, failIfDown, readOutages, servingMs } from "../../base/placement/await-serving.ts";
+import { awaitServing, failIfDown, readFailedPages, readOutages, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { nameFor } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -15,9 +15,11 @@ export async function prepareWait(session: Session, volumes: readonly string[]):
   if (call.switched("detach")) return () => Promise.resolve();
   const earlier = (await orNull(readEarlierOutages(api, volumes))) ?? [];
   const before = earlier.filter(({ needsVolume }) => needsVolume === false);
+  const scope = { volumes };
+  const failedPages = await readFailedPages(api, scope);
   return async () => {
     const withinMs = call.duration("timeout") ?? servingMs;
-    const ending = await awaitServing(api, shell, { scope: { volumes }, before, withinMs, closingLine: "it serves again" });
+    const ending = await awaitServing(api, shell, { scope, before, failedPages, withinMs, closingLine: "it serves again" });
     await awaitBackupAfterRestore(session, volumes);
     // Volumes may be restored one by one. An application that is down as it was before waits for the next of them.
     const lacksMore = ending.down.some(({ id, why }) => earlier.some((other) => other.id === id && other.why === why));

@@ -16,6 +16,10 @@ export interface Plan {
   readonly consent: LossConsent;
 }
 
+/** The entrances hold no request for a restore, which may take long. */
+export const failingRequestsLine =
+  "requests that need this data fail from the stop of its instances until they are ready again\n";
+
 interface Target {
   /** The node that gets the restored data, if the restore names one. */
   readonly node?: string | undefined;
@@ -26,15 +30,19 @@ interface Target {
 export async function readPlan({ api }: Session, volumes: readonly string[], { node, dataAt }: Target = {}): Promise<Plan> {
   const planned: { volume: string; restorePlan: RestorePlan }[] = [];
   let fates = "";
+  let isInUse = false;
   for (const volume of volumes) {
     const { restorePlan, fullName = volume } = await readCatalog(api, volume);
     if (restorePlan === undefined) continue;
-    const present = node === undefined || restorePlan.staysOn !== undefined ? undefined : await readVolume(api, volume);
-    const staysBehind = present !== undefined && present.node !== node && !isShared(present.driver);
+    const present = await readVolume(api, volume);
+    isInUse ||= present?.inUse === true;
+    const mayMove = node !== undefined && restorePlan.staysOn === undefined;
+    const staysBehind = mayMove && present !== undefined && present.node !== node && !isShared(present.driver);
     const fate = staysBehind ? `is set aside on ${present.node}` : fateText(restorePlan);
     fates += `the present data of ${fullName} (${restorePlan.replaces}) ${fate}\n`;
     planned.push({ volume, restorePlan });
   }
+  if (isInUse) fates += failingRequestsLine;
   const plans = planned.map(({ restorePlan }) => restorePlan);
   return { plans, fates, secrets: formatPlannedSecrets(plans, dataAt), consent: consentToLoss(planned) };
 }

@@ -3,7 +3,7 @@
  *
  * 1. The rows must show no outage: instances are ready, and the entrances lead to them (outage.ts).
  * 2. The requests that the entrances count meanwhile must succeed, because a health check often does not touch the database.
- * 3. If nobody has come, the front page of each route must answer without a server's error.
+ * 3. If nobody has come, the front page of each route must answer in time, and without a server's error.
  *
  * Requests say nothing about a service that the operator has put into maintenance, or from which they have taken something that it needs.
  */
@@ -17,7 +17,7 @@ import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { serviceIdOf, wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
 import { withoutEachClient } from "../routing/clients.ts";
-import type { FrontPage } from "../routing/front-page.ts";
+import { frontPageMs, isFailing, type FrontPage } from "../routing/front-page.ts";
 import { routings } from "../routing/state.ts";
 import type { Traffic } from "../routing/traffic-shape.ts";
 import { findOutage, toOutage, type Outage } from "./outage.ts";
@@ -48,8 +48,6 @@ export interface Serving {
 
 /** A database that refuses may fail only the writes, which are the smaller part of most sites' requests. */
 const failingShare = 0.25;
-/** Many programs answer so to a method that they do not offer. */
-const notImplemented = 501;
 
 /** `ids` are those of services and workloads, and `visits` has those of them that {@link listToVisit} names. */
 export function decideServing(world: World, ids: readonly string[], visits: ReadonlyMap<string, Visit>, now: number): Serving {
@@ -133,8 +131,8 @@ function describeVisitors(world: World, visitors: Traffic): string | undefined {
   return `it answers its visitors with errors${path === undefined ? "" : `, as at ${path}`}`;
 }
 
-/** A 404, a 401 or a redirect is the answer of a program that works. */
 function describeFrontPages(pages: readonly FrontPage[]): string | undefined {
-  const failed = pages.find(({ status }) => status >= 500 && status !== notImplemented);
+  const failed = pages.find(isFailing);
+  if (failed?.status === null) return `${failed.route} does not answer within ${frontPageMs / 1_000} s`;
   return failed && `${failed.route} answers with the status ${failed.status}`;
 }

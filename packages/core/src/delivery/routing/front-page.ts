@@ -2,11 +2,17 @@
 
 /** The question's body is the id of the service. */
 export const frontPageTopic = "front-page";
-/** An entrance waits so long for the answers, and leaves out those that come later. */
-export const frontPageMs = 3_000;
+/** An entrance waits so long for the answers. A program that has just started may take seconds for its first page. */
+export const frontPageMs = 8_000;
+/** Many programs answer so to a method that they do not offer. */
+const notImplemented = 501;
 
 export interface FrontPage {
   /** As `routeText` gives it. */
   readonly route: string;
-  readonly status: number;
+  /** Null: no answer has come in time. */
+  readonly status: number | null;
 }
+
+/** A 404, a 401 or a redirect is the answer of a program that works. */
+export const isFailing = ({ status }: FrontPage): boolean => status === null || (status >= 500 && status !== notImplemented);

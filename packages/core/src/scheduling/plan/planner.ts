@@ -153,26 +153,15 @@ export class Planner {
       }
       return;
     }
+    const [current, ...older] = instance.active;
+    // A move or a restore waits for its stop, also while the next start is refused.
+    if (current !== undefined && this.#stopForData(instance, current)) return;
     const refusal = instance.finished === undefined ? this.#accessRefusal(this.#workload.row.spec.template) : null;
     if (refusal !== null) {
       this.obstacles.push({ reason: "host-access", detail: `${refusal.message}; ${refusal.hint}` });
       return;
     }
-    const [current, ...older] = instance.active;
     if (current === undefined) return this.#seekNode(instance);
-    if (this.#mustStopForRestore(current, instance.slot)) {
-      this.restoreStops.push(stopOrder(current, "updated"));
-      return;
-    }
-    if (current.row.stopRequested === true) {
-      this.#keepSuccessor(instance);
-      this.takeDowns.push(stopOrder(current, "moved"));
-      return;
-    }
-    if (mayHaveStaleData(this.#world, this.#workload, current)) {
-      this.events.push(stopOrder(current, "replaced"));
-      return;
-    }
     // The newest placement has run to its end while an older one is active, so a move has failed. The instance itself has not finished.
     if (instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
     if (placementPresence(this.#world, current.row) !== "present") return this.#seekNode(instance);
@@ -186,6 +175,22 @@ export class Planner {
     if (spec.type !== "service") return;
     if (mustLeaveNode(this.#world, this.#workload, current)) return this.#moveAway(instance, current);
     if (older.length === 0 && isVacating(this.#world, current.row.node)) this.#moveBeforeSwitch(instance, current);
+  }
+
+  /** Whether it has ordered a stop, because the placement's data is restored, moves or may be stale. */
+  #stopForData(instance: Instance, current: Placement): boolean {
+    if (this.#mustStopForRestore(current, instance.slot)) {
+      this.restoreStops.push(stopOrder(current, "updated"));
+      return true;
+    }
+    if (current.row.stopRequested === true) {
+      this.#keepSuccessor(instance);
+      this.takeDowns.push(stopOrder(current, "moved"));
+      return true;
+    }
+    const mayBeStale = mayHaveStaleData(this.#world, this.#workload, current);
+    if (mayBeStale) this.events.push(stopOrder(current, "replaced"));
+    return mayBeStale;
   }
 
   /**

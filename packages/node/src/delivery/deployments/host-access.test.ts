@@ -2,6 +2,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { hostGrants } from "@aether/core/internal/workloads/host-grant/state";
 import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
+import { PlacementStopRequested } from "@aether/core/internal/workloads/placement/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Site } from "./testing/site.ts";
 
@@ -65,6 +67,20 @@ describe("host access", () => {
     grant("shop", "engine-socket");
     await site.pass(5_000);
     expect(site.running()).toBe("web-r1 ×1");
+  });
+
+  it("that a pending update lacks does not hold up the stop for a move of the data", async () => {
+    const stateful =
+      'volumes = [{ name = "data", path = "/data" }]\nroutes = [{ host = "shop.test" }]\nports = [{ name = "http", to = 80 }]';
+    grant("shop", "engine-socket");
+    await site.deploy(blueprint(stateful));
+    await site.pass(30_000);
+    site.try(site.command(blueprint(`${stateful}\n${socket}\nmemory = "900GiB"`)));
+    await site.pass(1_000);
+    site.must("RevokeHostAccess", "shop", { access: ["engine-socket"] });
+    site.apply(site.world.by(placements, "workload", "web").map(({ id }) => PlacementStopRequested.of(id, {})));
+    await site.pass(10_000);
+    expect(site.events("PlacementStopOrdered")).toMatchObject([{ reason: "moved" }]);
   });
 
   it("stops also an instance whose hook leave never passes", async () => {

@@ -22,7 +22,7 @@ type Clients = readonly (readonly [requests: number, errors: number])[];
 interface Outside {
   readonly clients?: Clients;
   /** Null: the entrance is too old for the question. */
-  readonly frontPage?: number | null;
+  readonly frontPage?: number | "hangs" | null;
   readonly scope?: ServingScope;
   readonly role?: "operator" | "viewer";
 }
@@ -42,7 +42,8 @@ async function decide({ world, clock }: Site, outside: Outside = {}) {
     const totals = { ...noTraffic, requests: sum("requests"), errors: sum("errors"), clients: counts, failedPaths };
     return [{ routing: "web", side: "web-r1", series: "a", ...totals }];
   };
-  const pages = frontPage === null ? undefined : [{ route: "web.example.com/", status: frontPage }];
+  const pages =
+    frontPage === null ? undefined : [{ route: "web.example.com/", status: frontPage === "hangs" ? null : frontPage }];
   const ask = async ({ topic }: Question) => [{ name: "edge", body: topic === frontPageTopic ? pages : read() }];
   const ports = { world, ask, sleep: async () => steps++ };
   const ids = listInScope(world, scope);
@@ -67,6 +68,11 @@ describe("an application whose instances are ready", () => {
   it("is down if nobody visits, and its front page fails", async () => {
     const { verdict } = await decide(await shop(), { frontPage: 500 });
     expect(verdict).toBe("down; shop/web: web.example.com/ answers with the status 500");
+  });
+
+  it("is down if nobody is answered, and its front page hangs", async () => {
+    const { verdict } = await decide(await shop(), { frontPage: "hangs" });
+    expect(verdict).toBe("down; shop/web: web.example.com/ does not answer within 8 s");
   });
 
   it("is down if its visitors' writes fail, whatever its front page says", async () => {

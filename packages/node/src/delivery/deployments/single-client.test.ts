@@ -201,6 +201,19 @@ describe.each([
   });
 });
 
+it.for(["", 'volumes = [{ name = "data", path = "data", size = "1GiB" }]'])(
+  "a ready release that fails its requests is rolled back only in a hold: %s",
+  async (keys) => {
+    const states = ["", 'deployment = { hold = "1m" }'].map(async (hold) => {
+      const site = await servingSite(serviceText(1, `${keys}\n${hold}`));
+      await site.deploy(serviceText(2, `${keys}\n${hold}`, "1"));
+      await site.pass(3 * 60_000);
+      return site.deployment("web.2").state;
+    });
+    expect(await Promise.all(states)).toEqual(["completed", "rolled-back"]);
+  },
+);
+
 it("a suspended release in place shows that it serves, and can be promoted", async () => {
   const site = await deployTogether("in_place = true", briefCanary);
   const listed = showService(site.world, site.world.get(services, "web")!, site.clock.now()).deployment;

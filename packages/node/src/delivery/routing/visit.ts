@@ -21,13 +21,20 @@ const stepMs = 250;
 const usualWatch = { forMs: 500, enoughRequests: 5 };
 /** For a service that has failed a request in the last minute. */
 const closeWatch = { forMs: 2_000, enoughRequests: 20 };
+/** A member that passes the question on keeps a fifth of this time. */
+const questionMs = 1.5 * frontPageMs;
 
-const arePages = Schema.is(Schema.Array(Schema.Struct({ route: Schema.String, status: Schema.Number })));
+const arePages = Schema.is(Schema.Array(Schema.Struct({ route: Schema.String, status: Schema.NullOr(Schema.Number) })));
 
 export async function visitService(ports: VisitPorts, service: string): Promise<Visit> {
   const visitors = await watchVisitors(ports, service);
   return { visitors, frontPages: visitors.requests > 0 ? [] : await askForFrontPages(ports, service) };
 }
+
+export const visitFrontPages = async (ports: VisitPorts, service: string): Promise<Visit> => ({
+  visitors: noTraffic,
+  frontPages: await askForFrontPages(ports, service),
+});
 
 async function watchVisitors({ world, ask, sleep }: VisitPorts, service: string): Promise<Traffic> {
   const read = trafficReader(world, ask);
@@ -48,10 +55,13 @@ async function watchVisitors({ world, ask, sleep }: VisitPorts, service: string)
   }
 }
 
-async function askForFrontPages({ world, ask }: VisitPorts, service: string): Promise<readonly FrontPage[]> {
+export async function askForFrontPages(
+  { world, ask }: Pick<VisitPorts, "world" | "ask">,
+  service: string,
+): Promise<readonly FrontPage[]> {
   // The entrances are asked in turn, because one may be too old for the question.
   for (const entrance of liveEntrances(world)) {
-    const question = { names: [entrance], topic: frontPageTopic, body: service, withinMs: frontPageMs + 1_000 };
+    const question = { names: [entrance], topic: frontPageTopic, body: service, withinMs: questionMs };
     const [reply] = await ask(question).catch(() => []);
     if (arePages(reply?.body)) return reply.body;
   }

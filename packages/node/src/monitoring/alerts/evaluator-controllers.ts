@@ -7,13 +7,16 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { SampleFeed } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Clock } from "@aether/raft/internal/types";
 import type { NodeController } from "../../cluster/runner/controller.ts";
+import type { VisitPorts } from "../../delivery/routing/visit.ts";
 import type { TrafficHistory } from "../telemetry/traffic-history.ts";
+import { FrontPages } from "./front-pages.ts";
 
 export interface EvaluatorPorts {
   readonly registry: Registry;
   readonly timers: Pick<Clock, "now">;
   readonly samples: Pick<SampleFeed, "onRound">;
   readonly onTraffic?: TrafficHistory["onRound"] | undefined;
+  readonly askAgents?: VisitPorts["ask"];
   /** What the members that answer say of themselves, by name. Returns the unsubscriber. */
   readonly onReports: (listener: (reports: ReadonlyMap<string, MemberFaults>) => void) => () => void;
 }
@@ -23,6 +26,7 @@ export function evaluatorControllers({
   timers,
   samples,
   onTraffic,
+  askAgents = async () => [],
   onReports,
 }: EvaluatorPorts): readonly NodeController[] {
   const conditions = collectConditions(registry.nouns);
@@ -34,6 +38,7 @@ export function evaluatorControllers({
     auditsItself: true,
     start({ world, wake, wakeIn, noteWork }) {
       const evaluator = new AlertEvaluator(world, conditions);
+      const frontPages = new FrontPages({ world, ask: askAgents });
       shared.wake = wake;
       const stops = [
         samples.onRound((round) => {
@@ -42,7 +47,7 @@ export function evaluatorControllers({
         }),
         onTraffic?.((round, at) => {
           const dueBefore = evaluator.dueAt(shared.isLeading);
-          evaluator.takeTraffic(round, timers.now(), at);
+          evaluator.takeTraffic(frontPages.addTo(round), timers.now(), at);
           if (evaluator.dueAt(shared.isLeading) < dueBefore) wake();
         }),
         onReports((reports) => evaluator.takeReports(reports, timers.now()) && wake()),

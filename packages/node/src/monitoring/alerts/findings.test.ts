@@ -85,6 +85,18 @@ describe("requests", () => {
     expect(site.world.count(alerts)).toBe(0);
   });
 
+  it.for([
+    { frontPage: 500, findings: ["route-failing:web critical"] },
+    { frontPage: 404, findings: [] },
+  ])("of the only visitor, at one URL, count if the front page fails too: $frontPage", async ({ frontPage, findings }) => {
+    const site = await serving();
+    site.frontPage = frontPage;
+    await site.visit(4, client(0, 10, { errors: 10, path: "/order" }));
+    expect(site.findings).toEqual(findings);
+    await site.visit(2, client(0, 10));
+    expect(site.findings).toEqual([]);
+  });
+
   it("that fail only behind a known load balancer count, unless they are all for one broken URL", async () => {
     const site = await serving();
     site.apply([EntranceOpened.of("edge", { settings: { ...defaultSettings, loadBalancers: ["front"] } })]);

@@ -37,7 +37,14 @@ export function alertControllers({
     askAgents: (question) => agents.ask(question),
   };
   return [
-    ...evaluatorControllers({ registry, timers: systemClock, samples, onTraffic, onReports: observer.onReports }),
+    ...evaluatorControllers({
+      registry,
+      timers: systemClock,
+      samples,
+      onTraffic,
+      askAgents: delivery.askAgents,
+      onReports: observer.onReports,
+    }),
     notifierController({
       gateway,
       timers: systemClock,

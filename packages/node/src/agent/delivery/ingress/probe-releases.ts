@@ -42,17 +42,19 @@ export async function readFrontPages(
   service: string,
   routings: ProxyTable["routings"],
 ): Promise<readonly FrontPage[]> {
-  const answered = new Array<FrontPage>();
+  const statuses = new Map<string, number | null>();
   const parts = Object.entries(routings).filter(([part]) => serviceOfPart(part) === service);
   const reads = parts.flatMap(([, routing]) => {
     const [side] = routing.sides.toSorted((a, b) => b.weight - a.weight);
     return routing.routes.filter(isHttp).map(async (route) => {
       const [request] = listRequests(frontPageOf(routing, route), side?.name ?? "");
-      if (request !== undefined) answered.push({ route: routeText(route), status: await readStatus(ports, request) });
+      if (request === undefined) return;
+      statuses.set(routeText(route), null);
+      statuses.set(routeText(route), await readStatus(ports, request));
     });
   });
   await waitAtMost(ports, frontPageMs, reads);
-  return answered;
+  return Array.from(statuses, ([route, status]) => ({ route, status }));
 }
 
 function frontPageOf(routing: ProxyRouting, { host, redirectHost, path, stripPrefix }: HttpRoute): Page {

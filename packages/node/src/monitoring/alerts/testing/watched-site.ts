@@ -22,6 +22,8 @@ export const withDatabase = serviceText(1, 'uses = ["db"]') + database;
 const ignore = () => (): void => undefined;
 
 export class WatchedSite extends Site {
+  /** The status that the entrance gets when it asks. */
+  frontPage = 200;
   #onTraffic: TrafficListener | undefined;
 
   constructor() {
@@ -37,6 +39,7 @@ export class WatchedSite extends Site {
       samples: { onRound: ignore },
       onReports: ignore,
       onTraffic,
+      askAgents: async () => [{ name: "edge", body: [{ route: "web.example.com/", status: this.frontPage }] }],
     });
     void new Runner(controllers, { node: "n1", store, timers: clock, clock, log: makeLog(ignore(), () => new Date(0)) });
     // The instances of a lost node are replaced while the entrance still lists them, which `Site` takes for a fault.
