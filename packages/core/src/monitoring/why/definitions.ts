@@ -1,5 +1,5 @@
 /** The changes of what a service or workload is to run: releases, files and sizes. */
-import { ServiceRemoved, ServiceScaled } from "../../delivery/application/events.ts";
+import { ServiceReleased, ServiceRemoved, ServiceScaled } from "../../delivery/application/events.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { services, type Service } from "../../delivery/application/state.ts";
 import { DeploymentRequested } from "../../delivery/deployment/events.ts";
@@ -117,7 +117,11 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   const name = fullNameOf(world, serviceOf(id));
   const request = eventsOfService(inquiry, serviceOf(id), DeploymentRequested).find(({ event }) => event.id === id);
   const replaced = row.from === null ? undefined : world.get(deployments, deploymentId(serviceOf(id), row.from))?.row.release;
-  const before = [replaced, service?.stable, service?.previous].find((each) => each != null && each.number < row.release.number);
+  // A deployment that needs no new instances, such as one with other routes, amends a release and has no row.
+  const amended = eventsOfService(inquiry, serviceOf(id), ServiceReleased).find(({ event }) => event.release.number === row.from);
+  const before = [amended?.event.release, replaced, service?.stable, service?.previous].find(
+    (each) => each != null && each.number < row.release.number,
+  );
   const keys = before == null ? [] : changedReleaseKeys(before, row.release, inquiry.caller);
   const title = `release ${row.release.number} of ${name}`;
   const changed = keys.length === 0 ? `${title} ${describeProgress(row.state)}` : `${title} changed ${formatKeys(keys)}`;

@@ -33,7 +33,7 @@ export interface Evidence {
 }
 
 /** These decide whether a program starts and counts as ready. A variable may well be one that the program never reads. */
-const conclusiveKeys = /^(?:command|image|artifact|files|init|user|health|readiness|ports|uses|volumes|workdir)/;
+const conclusiveKeys = /^(?:command|args|image|artifact|files|init|user|health|readiness|ports|uses|volumes|workdir)/;
 
 /** The change of a subject's own definition, with which it has never worked. */
 export const asEvidence = ({ explanation, keys, isFirst }: DefinitionChange): Evidence => ({

@@ -39,12 +39,20 @@ const brieflyMs = 5_000;
 const longerFactor = 3;
 
 /** What a node says in an ordinary start or restart. The log also holds the words of older agents. */
-const harmlessMessages =
-  /^(?:|a restart was ordered|its init runs|it waits for (?:the old instance|an earlier placement) to end)$/;
+const harmlessMessages = new Set([
+  "",
+  "a restart was ordered",
+  "it gets its artifacts and volumes",
+  "it unpacks its artifact",
+  "it loads its image",
+  "its init runs",
+  "it waits for the old instance to end",
+  "it waits for an earlier placement to end",
+]);
 
 export function isFailure({ phase, health, message }: PlacementReport): boolean {
   if (phase === "failed" || phase === "refused" || (phase === "running" && health === "unhealthy")) return true;
-  return phase !== "stopped" && phase !== "succeeded" && !harmlessMessages.test(message);
+  return phase !== "stopped" && phase !== "succeeded" && !harmlessMessages.has(message);
 }
 
 const isReady = ({ phase, health, isPaused }: PlacementReport): boolean =>

@@ -6,7 +6,7 @@ import { findDeploymentLines } from "../../delivery/application/failure.ts";
 import { findJobGate } from "../../delivery/application/job-gate.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { computeSides, type Side, type Sides } from "../../delivery/application/sides.ts";
-import type { Service } from "../../delivery/application/state.ts";
+import { services, type Service } from "../../delivery/application/state.ts";
 import { DeploymentAdvanced } from "../../delivery/deployment/events.ts";
 import { isTakenAlong } from "../../delivery/deployment/joint-rollback.ts";
 import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
@@ -179,18 +179,22 @@ export function explainTakenBack(deployment: Deployment, inquiry: Inquiry): Expl
   const release = asEvidence(describeRelease(inquiry, deployment));
   const words = [row.reason, failure?.text, ...(lastLines?.lines ?? [])].join("\n");
   const lastStep = row.timeline.findLast(({ at }) => at < turn.at) ?? turn;
-  // The release before may only have gone on working because it was not started again.
-  const onset = {
-    at: lastStep.at,
-    workedUntil: world.get(deployments, deploymentId(serviceOf(id), row.from ?? 0))?.row.since ?? 0,
-    words,
-  };
+  const onset = { at: lastStep.at, workedUntil: findLastGoodStart(deployment, inquiry), words };
   const cause =
     explainNamedJob(row.reason, inquiry) ?? need ?? findCause([symptom.thing], onset, [release], inquiry) ?? release.explanation;
   return {
     ...because(symptom, failure === undefined ? cause : because(failure, cause)),
     lastLines: cause.lastLines ?? lastLines,
   };
+}
+
+/** Of the release before the deployment. That may only have gone on working because it was not started again, so only a start counts. */
+function findLastGoodStart({ id, row }: Deployment, { world }: Inquiry): number {
+  const deployedAt = world.get(deployments, deploymentId(serviceOf(id), row.from ?? 0))?.row.since ?? 0;
+  const service = world.get(services, serviceOf(id));
+  const stable = service && computeSides(world, service).stable;
+  const ready = stable?.release.number === row.from ? stable.ready : [];
+  return Math.max(deployedAt, ...ready.map((placement) => placement.row.since));
 }
 
 /** An instance that has just been restarted says nothing of what was wrong before. The log has it. */

@@ -129,8 +129,11 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
   // Nobody may have tried the subject for a while. That time counts too, but less, and only up to a point.
   const untriedMs = Math.min(lookBackMs, Math.max(0, onset.at - Math.max(until, onset.workedUntil)));
   const recency = 1 / (1 + Math.sqrt((workedMs + untriedMs / 20) / halvedAfterMs));
+  // An undo would replace data that the subject is not even known to use.
+  const isUndoRash = happening.kind === "restore" && tie.isNeeded !== true;
+  const offered = isUndoRash ? { ...explanation, undo: undefined } : explanation;
   return {
-    explanation: tie.way === undefined ? explanation : reword(explanation, (text) => `${text} (${tie.way})`),
+    explanation: tie.way === undefined ? offered : reword(offered, (text) => `${text} (${tie.way})`),
     score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1),
     isNamed,
     kind: happening.kind,

@@ -164,6 +164,24 @@ describe("a service", () => {
     expect((await site.ask("shop")).coincidences[0]?.text).toBe('"rm" was run in shop/web-r1.0, by admin');
   });
 
+  it("does not call a slow start a failure", async () => {
+    const site = await serving();
+    await site.fail("web-r1", { phase: "starting", health: "unchecked", message: "it loads its image" });
+    expect(await site.ask("shop")).toMatchObject({ cause: "none" });
+  });
+
+  it("does not put a change of routes down to the release that follows it", async () => {
+    const site = await serving();
+    const withOtherHost = (text: string): string => text.replace("web.example.com", "www.example.com");
+    await site.deploy(withOtherHost(serviceText(1)));
+    await site.pass(60_000);
+    await site.deploy(withOtherHost(serviceText(2)));
+    await site.pass(120_000);
+    const release = (await site.ask("shop")).coincidences.find(({ text }) => text.startsWith("release 2"));
+    expect(release?.text).toMatch(/^release 2 of shop\/web changed /);
+    expect(release?.text).not.toContain("routes");
+  });
+
   describe("after a look with exec", () => {
     const look = AccessOpened.of("web-r1", { ...opened, kind: "exec", target: "psql", placement: "web-r1.0.5f3a9c1e" });
     const restore = "db.0.data.0000aaaa";
@@ -182,6 +200,20 @@ describe("a service", () => {
       );
       site.apply([VolumeJobEnded.of(restore, { state: "succeeded", outcome: {} })]);
       expect(await site.chain("shop/web")).toContain("most likely volume shop/db.0.data was restored from a backup");
+    });
+
+    it("blames no restore for a failed release, if the release before has started since", async () => {
+      const site = await serving(withDatabase);
+      site.apply([
+        VolumeJobRequested.of(restore, { task, tenant: null, dueAt: null }),
+        VolumeJobEnded.of(restore, { state: "succeeded", outcome: {} }),
+      ]);
+      await site.pass(120_000);
+      await site.fail("web-r1", { phase: "starting", health: "unchecked" }, {});
+      site.failing.set("web-r2", { phase: "refused", message: "cannot start" });
+      await site.deploy(withDatabase.replace(serviceText(1, 'uses = ["db"]'), serviceText(2, 'uses = ["db"]')));
+      await site.pass(310_000);
+      expect(await site.chain("shop/web")).toMatch(/was rolled back: .*\nbecause (most likely )?release 2 /);
     });
 
     it("blames an earlier change of a secret", async () => {
