@@ -17,3 +17,11 @@ it("a replica's copy says what a failover loses, also beside a backup", () => {
   expect(mayLoseCell(volumeWith({ lossMs: 5_000 }), backedUp)).toBe("5s");
   expect(mayLoseFact(5_000, backedUp)).toBe("up to 5s of writes");
 });
+
+it("a database whose log is copied may lose a minute", () => {
+  const catalog = { ...backedUp, hasCurrentLog: true } as const;
+  expect([mayLoseCell(volumeWith(null), catalog), mayLoseFact(null, catalog)]).toEqual([
+    "last minute",
+    "the last minute of writes",
+  ]);
+});

@@ -5,7 +5,7 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { lossText } from "../../base/placement/volumes.ts";
 
-type Catalog = Pick<CatalogShown, "backups"> | null;
+type Catalog = Pick<CatalogShown, "backups" | "hasCurrentLog"> | null;
 
 const hasBackup = (catalog: Catalog): boolean => catalog !== null && catalog.backups.length > 0;
 
@@ -15,9 +15,13 @@ export function mayLoseCell({ driver, disk, lost, replication, copies = [] }: Vo
   if (disk !== undefined && lost === undefined) return "nothing";
   if (copies.slice(1).some(({ state }) => state === "current") || replication?.standby?.isInSync === true) return "nothing";
   if (replication?.lossMs != null) return spanText(replication.lossMs);
+  if (catalog?.hasCurrentLog === true) return "last minute";
   return hasBackup(catalog) ? "since backup" : "all";
 }
 
 /** For `volume show`. `lossMs` is null while the replica has no copy. */
-export const mayLoseFact = (lossMs: number | null, catalog: Catalog): string =>
-  lossMs === null && hasBackup(catalog) ? "the writes since its last backup" : lossText(lossMs);
+export function mayLoseFact(lossMs: number | null, catalog: Catalog): string {
+  if (lossMs !== null) return lossText(lossMs);
+  if (catalog?.hasCurrentLog === true) return "the last minute of writes";
+  return hasBackup(catalog) ? "the writes since its last backup" : lossText(null);
+}

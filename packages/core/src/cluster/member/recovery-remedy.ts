@@ -17,9 +17,12 @@ export function recoveryRemedy(world: World, node: string): Remedy | undefined {
     when: "if its host will not come back, to bring its data back on other nodes",
     command: `aether node recover ${node}`,
   };
-  if (copyTimes.length > 0) return { ...remedy, cost: writesSince(Math.min(...copyTimes)) };
-  if (withoutLog.length < unmirrored.length)
-    return { ...remedy, cost: { kind: "recent-writes", text: "its last minute of writes" } };
+  const hasLog = withoutLog.length < unmirrored.length;
+  if (copyTimes.length > 0) {
+    const { kind, text } = writesSince(Math.min(...copyTimes));
+    return { ...remedy, cost: { kind, text: hasLog ? `${text}; of a database, only the last minute` : text } };
+  }
+  if (hasLog) return { ...remedy, cost: { kind: "recent-writes", text: "its last minute of writes" } };
   return unmirrored.length < held.length ? remedy : undefined;
 }
 

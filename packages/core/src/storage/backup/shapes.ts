@@ -83,6 +83,8 @@ export const CatalogShown = named(
     isDataGone: Schema.optionalKey(Schema.Literal(true)),
     /** When a restore gave the volume data that its last backup does not have. */
     restoredAt: Schema.optionalKey(Count),
+    /** It is a database whose log in the repository lacks at most the last minute. */
+    hasCurrentLog: Schema.optionalKey(Schema.Literal(true)),
     /** Of a database whose log is in the repository. Not in lists. */
     log: Schema.optionalKey(LogShown),
     /** With `time`, for such a database: the restore to that time. */

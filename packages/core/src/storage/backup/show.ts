@@ -1,5 +1,6 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
+import { hasCurrentLog } from "../database/state.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { isOpen, jobsOfSet, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
@@ -92,6 +93,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     jobs: open,
     ...(stored !== undefined && isDataGone(world, stored) && { isDataGone: true }),
     ...(restoredAt !== undefined && { restoredAt }),
+    ...(hasCurrentLog(world, volume) && { hasCurrentLog: true }),
     problems: [
       ...failures,
       ...explainMissingSecrets(jobs),
