@@ -110,7 +110,10 @@ export async function viewCluster(connection: Connection, home: string): Promise
   // The log may name addresses that neither the context nor the journal has. They are asked in a second round.
   const sought = known.filter((member) => !isFoundInCloud(member, answers));
   const unasked = new Set(sought.flatMap((member) => listAddresses(member, dials)).filter((address) => !answers.has(address)));
-  await Promise.all([...unasked].map(async (address) => answers.set(address, await askMember(connection, address))));
+  // A member that the others hear may only have been slow.
+  const heard = sought.flatMap(({ address, row }) => (address !== null && row?.contact === "reachable" ? address : []));
+  const again = heard.filter((address) => answers.get(address) instanceof Failure);
+  await Promise.all([...unasked, ...again].map(async (address) => answers.set(address, await askMember(connection, address))));
   const view = drawView(
     context.cluster,
     known.map((member) => withAnswer({ ...member, address: chooseAddress(member, answers, dials, addresses) }, answers)),
