@@ -162,7 +162,8 @@ export function chooseContext(all: Contexts, flag: string | undefined, env: stri
   if (wanted === null) {
     const hint =
       all.contexts.length === 0
-        ? "make a cluster on this computer: aether cluster bootstrap; on other machines: aether cluster init; or join one: aether context import FILE"
+        ? "make a cluster on this computer: aether cluster bootstrap; on other machines: aether cluster init; " +
+          "join one: aether context import FILE; or manage your own from a new computer: aether cluster attach"
         : "choose one: aether context use NAME (aether context list shows them)";
     throw new Failure(exit.notFound, "no cluster is chosen", hint);
   }

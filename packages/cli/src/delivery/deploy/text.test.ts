@@ -44,7 +44,7 @@ it("scaling counts two releases apart", () => {
 it("a release that does not start says when it is rolled back, and how to do that now", () => {
   const stuck = { id: "web.2", service: "web", rollsBackAt: 600_000 };
   expect(stuckText(stuck as unknown as DeploymentShown)).toMatch(
-    /web.2 is rolled back at 00:10:00 UTC; .*now: aether app rollback web$/,
+    /web.2 is rolled back by 00:10:00 UTC; .*now: aether app rollback web$/,
   );
 });
 

@@ -192,7 +192,7 @@ export function stuckText({ id, fullName, service, rollsBackAt, isSuspended }: D
   const timeOfDay = momentText(rollsBackAt).slice("YYYY-MM-DD ".length);
   if (isSuspended) return `unless you promote it, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC`;
   const rollback = `aether app rollback ${ownerName(service, { fullName })}`;
-  return `unless its instances start, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC; to do that now: ${rollback}`;
+  return `unless its instances start, ${shownName(id, fullName)} is rolled back by ${timeOfDay} UTC; to do that now: ${rollback}`;
 }
 
 /** During a deployment the instances of both releases add up to more than the total, so each release is counted by itself. */
