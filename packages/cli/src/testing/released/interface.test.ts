@@ -24,10 +24,7 @@ function parse(words: readonly string[]): Invocation {
 }
 
 it("every command line that the last release took names the same command with the same values, as it is or as the changelog respells it", () => {
-  const lines = released("command-lines.txt")
-    .replaceAll(removedFlags, "")
-    .replaceAll("cluster drill x", "cluster drill quorum")
-    .replaceAll("cluster close-ports", "cluster protect");
+  const lines = released("command-lines.txt").replaceAll(removedFlags, "").replaceAll("cluster drill x", "cluster drill quorum");
   for (const line of lines.trim().split("\n").map(respelled)) {
     // command-lines.mjs writes the path, "x" for each argument, and then flags with their values.
     // A switch that a respelling puts before the arguments goes behind them.
