@@ -11,8 +11,6 @@ export interface NameInView {
   readonly bound?: Readonly<Record<string, string>>;
   /** The blueprint that its application is a copy of. */
   readonly copyOf?: string;
-  /** Of a copy's service that is being removed: the original, whose services must not stand in for those that have gone first. */
-  readonly leavingCopyOf?: string;
   readonly tenant: string | null;
 }
 

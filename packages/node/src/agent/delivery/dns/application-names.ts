@@ -10,23 +10,12 @@ export const isNameThing = (thing: string): boolean => serviceNamesInView.owns(t
 
 const applicationIn = (fullName: string): string => fullName.slice(0, fullName.indexOf("/"));
 
-/** Whether the service got an id other than its name when it was first declared. */
-const hasChosenId = (id: string, { shortName, formerNames = [] }: NameInView): boolean =>
-  shortName !== undefined && !formerNames.map(withoutApplication).includes(id);
-
-interface Copy {
-  /** The present name of its original, or its own name if it is no copy. */
-  readonly blueprint: string;
-  /** False if each of its services has its first name as its id. Its short names then lead to the other copies too. */
-  readonly isIsolated: boolean;
-}
-
 export class ApplicationNames {
   readonly #things: ReadonlyMap<string, unknown>;
   /** The id of each "APPLICATION/NAME". It is built on first use. */
   #ids: ReadonlyMap<string, string> | undefined;
   #idsByFormerName: ReadonlyMap<string, string> | undefined;
-  #copiesByApplication: ReadonlyMap<string, Copy> | undefined;
+  #blueprintsByApplication: ReadonlyMap<string, string> | undefined;
 
   /** Make a new one when a name in `things` changes. */
   constructor(things: ReadonlyMap<string, unknown> = new Map()) {
@@ -82,10 +71,8 @@ export class ApplicationNames {
     if (application === undefined) return undefined;
     const own = this.idOf(application, name);
     if (own !== undefined) return own;
-    // When a copy's own db has been removed, the name must not fall to the original's, which has that id.
-    const { bound = {}, leavingCopyOf } = (this.#things.get(serviceNamesInView.key(scope)) ?? {}) as Partial<NameInView>;
+    const { bound = {} } = (this.#things.get(serviceNamesInView.key(scope)) ?? {}) as Partial<NameInView>;
     if (Object.hasOwn(bound, name)) return bound[name];
-    if (leavingCopyOf !== undefined && this.serviceOf(name)?.application === leavingCopyOf) return undefined;
     // A release has its service's name, and a number.
     const [, service = "", number = ""] = /^(.+)(-r\d+)$/.exec(name) ?? [];
     const released = this.idOf(application, service);
@@ -97,31 +84,27 @@ export class ApplicationNames {
     const asking = scope === undefined ? undefined : this.applicationOf(scope);
     const owner = (this.serviceOf(id) ?? this.serviceOf(serviceOfWorkload(id)))?.application;
     if (asking === undefined || owner === undefined || owner === asking) return false;
-    const copy = this.#copies().get(asking);
-    return copy?.isIsolated === true && copy.blueprint === this.#copies().get(owner)?.blueprint;
+    return this.#blueprints().get(asking) === this.#blueprints().get(owner);
   }
 
-  #copies(): ReadonlyMap<string, Copy> {
-    if (this.#copiesByApplication !== undefined) return this.#copiesByApplication;
-    const services = Array.from(this.#allIds().values(), (id) => ({
-      id,
-      row: this.#things.get(serviceNamesInView.key(id)) as NameInView,
-    }));
+  /** For each application, the present name of its original, or its own name if it is no copy. */
+  #blueprints(): ReadonlyMap<string, string> {
+    if (this.#blueprintsByApplication !== undefined) return this.#blueprintsByApplication;
+    const rows = Array.from(this.#allIds().values(), (id) => this.#things.get(serviceNamesInView.key(id)) as NameInView);
     // A copy names its original as that was called at the copy's last deployment.
     const presentNames = new Map([
-      ...services.flatMap(({ row }) =>
-        (row.formerNames ?? []).map((former) => [applicationIn(former), row.application] as const),
+      ...rows.flatMap(({ application, formerNames = [] }) =>
+        formerNames.map((former) => [applicationIn(former), application] as const),
       ),
-      ...services.map(({ row }) => [row.application, row.application] as const),
+      ...rows.map(({ application }) => [application, application] as const),
     ]);
-    const copies = new Map<string, Copy>();
-    for (const [application, own] of Map.groupBy(services, ({ row }) => row.application)) {
-      const original = own.find(({ row }) => row.copyOf !== undefined)?.row.copyOf ?? application;
-      const isIsolated = own.some(({ id, row }) => hasChosenId(id, row));
-      copies.set(application, { blueprint: presentNames.get(original) ?? original, isIsolated });
+    const blueprints = new Map<string, string>();
+    for (const [application, own] of Map.groupBy(rows, (row) => row.application)) {
+      const original = own.find(({ copyOf }) => copyOf !== undefined)?.copyOf ?? application;
+      blueprints.set(application, presentNames.get(original) ?? original);
     }
-    this.#copiesByApplication = copies;
-    return copies;
+    this.#blueprintsByApplication = blueprints;
+    return blueprints;
   }
 
   /** Each former name within the present application, and within the former one while no other application has that name. */

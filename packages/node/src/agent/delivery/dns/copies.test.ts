@@ -48,8 +48,11 @@ it("production does not find the db of a stage that was deployed first", () => {
   expect(finds(directory, "shop-web", "db.service")).toBe(false);
 });
 
-it("a stage from 0.6.0 finds what it found there, also after it has been deployed again and a service renamed", () => {
-  const renamed = { ...stage, shortName: "front", formerNames: ["qa/qa-web"] };
-  const directory = directoryOf({ ...cluster, "qa-web": renamed });
-  expect(["qa-web", "debugger"].map((scope) => finds(directory, scope, "db.service"))).toEqual([true, true]);
+it("a stage whose services have their names as ids does not find production's db either", () => {
+  const directory = directoryOf({ ...cluster, "qa-web": stage });
+  expect(["db.service", "db.shop.app"].map((name) => finds(directory, "qa-web", name))).toEqual([false, true]);
+});
+
+it("production does not find such a stage's service by its id", () => {
+  expect(finds(directoryOf(cluster), "db", "debugger.service")).toBe(false);
 });
