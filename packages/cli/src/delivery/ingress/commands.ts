@@ -74,7 +74,7 @@ export const routeCommands: readonly CommandSpec[] = [
       text("interface", "NAME", "of the virtual address (default: the one in its network)"),
       integer("router-id", "N", "1 to 255, unique in that network (default: the address's last number)"),
       { ...text("load-balancer", "NAME", "in a cloud: an existing one that is to point at it; none: remove all"), many: true },
-      { ...text("trusted-proxy", "NETWORK", "believe its forwarding headers; none: drop everybody's"), many: true },
+      { ...text("trusted-proxy", "NETWORK", "believe its forwarding headers; none: nobody's"), many: true },
       {
         ...text("proxy-protocol", "on|off", "trusted proxies send the PROXY protocol; needs HAProxy"),
         completion: ["on", "off"],

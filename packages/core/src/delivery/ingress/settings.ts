@@ -62,7 +62,7 @@ export const EntranceSettings = Schema.Struct({
   virtual: Schema.optionalKey(VirtualAddress),
   /** Existing load balancers of the cloud. The leader adds this entrance's machine to their targets. */
   loadBalancers: Schema.optionalKey(listOf(BalancerName, 8)),
-  /** The networks whose forwarding headers the entrance trusts. Without the key it trusts none, but appends to any X-Forwarded-For. */
+  /** The networks whose forwarding headers the entrance trusts. It replaces those of all other clients. */
   trustedProxies: Schema.optionalKey(listOf(Network, trustedProxiesMax)),
   /** Each connection of a trusted proxy begins with the PROXY protocol. */
   proxyProtocol: Schema.optionalKey(Schema.Literal(true)),

@@ -31,6 +31,12 @@ export async function isProxyTooOldFor(table: ProxyTable, controlSocket: string)
   return result < (isBeyondLevel7(table) ? proxyLevel : 7);
 }
 
+/** The proxy of 0.8.0 outlives the upgrade, and keeps any client's X-Forwarded-For unless it gets a list of trusted proxies. */
+export const withListedProxies = (table: ProxyTable): ProxyTable => ({
+  ...table,
+  settings: { trustedProxies: [], ...table.settings },
+});
+
 /** The proxy of 0.7.0 lacks only hashed passwords and preflights. It outlives the upgrade to 0.8.0, so it may well be running still. */
 const isBeyondLevel7 = ({ gates, routings }: ProxyTable): boolean =>
   hasHashes(gates) || Object.values(routings).some(({ routes }) => routes.some((route) => "preflightOrigins" in route));

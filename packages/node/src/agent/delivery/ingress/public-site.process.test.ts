@@ -237,11 +237,10 @@ function forwarding(s: Site): void {
     forwarded: 'for=127.0.0.1;host="shop.test:8080";proto=http',
   };
 
-  it("replaces what a visitor claims, but adds to its X-Forwarded-For in one line until proxies are named", async () => {
+  it("replaces all that a visitor claims while no proxy is named", async () => {
     await s.serve(echo);
-    const chain = "203.0.113.9, 198.51.100.7:4711, 10.1.2.3, 127.0.0.1";
     expect(await seen("http://shop.test:8080/")).toEqual(own);
-    expect(await seen(...claims, "http://shop.test:8080/")).toEqual({ ...own, "x-forwarded-for": chain });
+    expect(await seen(...claims, "http://shop.test:8080/")).toEqual(own);
     expect(await seen("-H", 'Host: x";for=203.0.113.9', "http://x/")).toMatchObject({ forwarded: "for=127.0.0.1;proto=http" });
   });
 
@@ -259,12 +258,9 @@ function forwarding(s: Site): void {
       "x-forwarded-port": port,
       forwarded: `for=127.0.0.1;host="shop.test";proto=${proto}`,
     });
-    const names = ["proto", "host", "port", "prefix", "ssl", "scheme", "protocol"].map((name) => `X-Forwarded-${name}`);
+    const names = ["for", "proto", "host", "port", "prefix", "ssl", "scheme", "protocol"].map((name) => `X-Forwarded-${name}`);
     for (const name of ["Accept", "Forwarded", "X-Real-IP", ...names])
       expect(await seen("-H", `${name}: 1`, "http://shop.test/"), name).toEqual(ownBy("http", "80"));
-    expect(await seen("-H", "X-Forwarded-For: 10.1.2.3", "http://shop.test/")).toMatchObject({
-      "x-forwarded-for": "10.1.2.3, 127.0.0.1",
-    });
     expect(await seen("-H", "Host: *.shop.test", "http://x/")).not.toHaveProperty("x-forwarded-host");
     expect(await s.statusAndBody("http://shop.test/safe")).toBe("308 ");
     const answered = async () => (await s.traffic("site", "r1")).latency.reduce((sum, count) => sum + count);

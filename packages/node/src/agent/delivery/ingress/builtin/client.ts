@@ -1,5 +1,5 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { isProxyTooOldFor } from "../../../old-data/old-relays-and-proxies.ts";
+import { isProxyTooOldFor, withListedProxies } from "../../../old-data/old-relays-and-proxies.ts";
 import { exchange } from "../../../helper-process/control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
@@ -26,7 +26,7 @@ export class BuiltinProxy implements ProxyProgram {
   prepare = async (): Promise<readonly string[]> => this.#command;
   ping = (): Promise<void> => this.#ask({ t: "draining" });
   finish = (): Promise<void> => this.#ask({ t: "finish" });
-  apply = (table: ProxyTable): ReturnType<Proxy["apply"]> => this.#ask({ t: "apply", table });
+  apply = (table: ProxyTable): ReturnType<Proxy["apply"]> => this.#ask({ t: "apply", table: withListedProxies(table) });
   draining = (): ReturnType<Proxy["draining"]> => this.#ask({ t: "draining" });
   cut = (cut: Cut): Promise<void> => this.#ask({ t: "cut", cut });
   traffic = (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#ask({ t: "traffic", routings });

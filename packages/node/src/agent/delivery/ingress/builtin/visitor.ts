@@ -1,7 +1,6 @@
 /** Who a request's visitor is, and where a route redirects it. `haproxy/visitor-rules.ts` does the same. */
 import type { IncomingMessage } from "node:http";
 import { BlockList, isIP, type Socket } from "node:net";
-import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { HttpRoute } from "@aether/core/internal/delivery/routing/spec";
 import { forwardedPatterns, hopsMax, schemeHeaders } from "../forwarding.ts";
 
@@ -36,11 +35,11 @@ export const peerAddress = (socket: Socket): string => (socket.remoteAddress ?? 
 
 export class Visitors {
   readonly #networks = new BlockList();
-  readonly #trustedProxies: EntranceSettings["trustedProxies"];
+  readonly #hasProxies: boolean;
 
-  constructor(trustedProxies?: readonly string[]) {
-    this.#trustedProxies = trustedProxies;
-    for (const network of trustedProxies ?? []) {
+  constructor(trustedProxies: readonly string[] = []) {
+    this.#hasProxies = trustedProxies.length > 0;
+    for (const network of trustedProxies) {
       const [address = "", bits = address.includes(":") ? 128 : 32] = network.split("/");
       this.#networks.addSubnet(address, Number(bits), familyOf(address));
     }
@@ -58,7 +57,7 @@ export class Visitors {
         .find((value) => patterns[name].test(value));
     const claimed = told("x-forwarded-proto")[0]?.toLowerCase();
     const proto = claimed === "http" || claimed === "https" ? claimed : schemeOf(socket);
-    const chain = isTrusted || this.#trustedProxies === undefined ? splitHeader(headers["x-forwarded-for"]) : [];
+    const chain = told("x-forwarded-for");
     const client = this.#clientOf(peer, chain);
     const host = believed("host") ?? authorityOf(request);
     const written = {
@@ -80,7 +79,7 @@ export class Visitors {
   }
 
   #trusts = (address: string): boolean =>
-    Boolean(this.#trustedProxies?.length) && isIP(address) !== 0 && this.#networks.check(address, familyOf(address));
+    this.#hasProxies && isIP(address) !== 0 && this.#networks.check(address, familyOf(address));
 
   /** Goes left through the chain while the address is a trusted one. Some balancers add a port. */
   #clientOf(peer: string, chain: readonly string[]): string {

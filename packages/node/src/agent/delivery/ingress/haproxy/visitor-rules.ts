@@ -66,9 +66,8 @@ export function forwardingRules(settings: EntranceSettings): string {
     ${isProxied && trustHeader("port")}
 
     # Write the forwarding headers.
-    ${settings.trustedProxies !== undefined && `http-request del-header x-forwarded-for${unlessTrusted}`}
-    http-request set-var(txn.chain) '${chainInOneLine}' if { req.fhdr(x-forwarded-for) -m found }
-    http-request set-header x-forwarded-for %[var(txn.chain)]%[var(sess.peer)]
+    ${isProxied && `http-request set-var(txn.chain) '${chainInOneLine}' if trusted { req.fhdr(x-forwarded-for) -m found }`}
+    http-request set-header x-forwarded-for ${isProxied ? "%[var(txn.chain)]" : ""}%[var(sess.peer)]
     ${schemeHeaders.map((name) => `http-request del-header ${name}${unlessTrusted}`)}
     http-request del-header x-forwarded-host
     http-request del-header x-forwarded-prefix
