@@ -61,6 +61,18 @@ it.each([
   expect([reported, fake.statesOf(commit)]).toEqual([{ isDone: true, fault }, states]);
 });
 
+it.each([
+  ["tools/gitlab/ops/fleet", ["/tools/gitlab/api/v4/projects/ops%2Ffleet/statuses/1"]],
+  ["tools/gitlab/ops/infra/other", ["/tools/gitlab/api/v4/projects/ops%2Finfra%2Fother/statuses/1"]],
+  ["wiki/ops/fleet", []],
+])("for the project at %s, no other program of the host gets the token", async (path, paths) => {
+  const source = { forge: { type: "gitlab", url: `${server.url}${path}`, token: "" }, ca: server.ca } as const;
+  const call = { lookUp: () => Promise.resolve("planted-token"), signal: new AbortController().signal };
+  fake.pathsWithToken.length = 0;
+  await reportStatus(source, { commit: "1", state: "success", description: "" }, "aether/home/fleet", call);
+  expect(fake.pathsWithToken).toEqual(paths);
+});
+
 it("a refused token is tried again, and no fault repeats it", async () => {
   expect(await report("github", "success", "planted-other")).toEqual({
     isDone: false,

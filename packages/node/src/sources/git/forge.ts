@@ -54,23 +54,28 @@ function gitlabFields(name: string, description: string, ref = "HEAD") {
 }
 
 /**
- * A project's address does not show where GitLab's own path ends and the groups begin. GitLab answers 404 outside its path (upstream.go of
- * its Workhorse), so each longer one is tried. A project's name has at least two parts.
+ * A project's address does not show where GitLab's own path ends and the groups begin, and a shorter path may be another program's. So the
+ * search sends no token, and begins with the longest path, which is GitLab's in any case. Returns the `depth` of {@link statusUrl}, or
+ * undefined if no API answers.
+ * https://docs.gitlab.com/api/rest/authentication/
  */
-async function postStatus(forge: Forge, commit: string, request: Parameters<typeof exchange>[1]) {
-  const atTop = await exchange(statusUrl(forge, commit), request);
-  if (forge.type !== "gitlab" || !isElsewhere(atTop.status)) return atTop;
-  const parts = new URL(forge.url).pathname.split("/").filter((part) => part !== "");
-  for (let depth = 1; depth <= parts.length - 2; depth++) {
-    const below = await exchange(statusUrl(forge, commit, depth), request);
-    // GitLab's pages answer 422 to a POST without their form's token.
-    if (!isElsewhere(below.status) && below.status !== 422) return below;
+async function findGitlabDepth(
+  url: string,
+  request: Omit<Parameters<typeof exchange>[1], "method">,
+): Promise<number | undefined> {
+  const { origin, pathname } = new URL(url);
+  const parts = pathname.split("/").filter((part) => part !== "");
+  // A project's name has at least two parts.
+  if (parts.length <= 2) return 0;
+  for (let depth = parts.length - 2; depth >= 0; depth--) {
+    const root = [origin, ...parts.slice(0, depth)].join("/");
+    const { status, body } = await exchange(`${root}/api/v4/user`, { ...request, method: "GET" });
+    if (status === 401 && body.includes('"401 Unauthorized"')) return depth;
+    // GitLab may be here and only down, so the search must not go on to another program's path.
+    if (status >= 500) return undefined;
   }
-  return atTop;
+  return undefined;
 }
-
-/** What GitLab, or another server on its host, answers where the API is not. */
-const isElsewhere = (status: number): boolean => [404, 405].includes(status) || (status >= 300 && status < 400);
 
 /** Never rejects. `context` names the status on the commit; a later one of that name replaces it. */
 export async function reportStatus(
@@ -81,10 +86,11 @@ export async function reportStatus(
 ): Promise<Reported> {
   const token = await lookUp(forge.token).catch((error: Error) => error);
   if (typeof token !== "string") return { isDone: false, fault: token.message };
+  const anonymous = { "user-agent": `aether/${version}` };
   const headers = {
+    ...anonymous,
     authorization: `${forge.type === "forgejo" ? "token" : "Bearer"} ${token.trim()}`,
     "content-type": "application/json",
-    "user-agent": `aether/${version}`,
   };
   const body = JSON.stringify({
     state: states[forge.type][state],
@@ -92,8 +98,15 @@ export async function reportStatus(
     ...(forge.type === "gitlab" ? gitlabFields(context, description, ref) : { context }),
   });
   try {
-    const request = { method: "POST", headers, body, ca, signal, withinMs: 15_000, bytesMax: 2 ** 20 };
-    const { status, body: answer } = await postStatus(forge, commit, request);
+    const limits = { ca, signal, withinMs: 15_000, bytesMax: 2 ** 20 };
+    const depth = forge.type === "gitlab" ? await findGitlabDepth(forge.url, { ...limits, headers: anonymous }) : 0;
+    if (depth === undefined) return { isDone: false, fault: "GitLab's API does not answer; check --forge-url" };
+    const { status, body: answer } = await exchange(statusUrl(forge, commit, depth), {
+      ...limits,
+      method: "POST",
+      headers,
+      body,
+    });
     // GitLab refuses the state that the status has already, as after a change of the leader.
     if (status < 300 || (status === 400 && answer.includes("Cannot transition status"))) return { isDone: true, fault: "" };
     const hint = [401, 403, 404].includes(status) ? "; check --forge-url, and that the token may write statuses" : "";

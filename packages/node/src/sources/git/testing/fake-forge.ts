@@ -28,6 +28,8 @@ export class FakeForge {
   /** The newest of each commit. */
   readonly descriptions = new Map<string, string>();
   readonly refs = new Map<string, string | undefined>();
+  /** The paths of the requests that came with a token. */
+  readonly pathsWithToken: string[] = [];
   isDown = false;
   readonly #token: string;
 
@@ -45,10 +47,13 @@ export class FakeForge {
   };
 
   async #answer(request: IncomingMessage): Promise<readonly [number, string]> {
-    const body = (await json(request)) as Record<string, string>;
     const { url = "", headers, method } = request;
+    if (headers.authorization !== undefined) this.pathsWithToken.push(url);
+    const body = (method === "POST" ? await json(request) : {}) as Record<string, string>;
     const forge = forges.find(({ path }) => path.test(url));
     if (this.isDown) return [502, ""];
+    if (url === "/tools/gitlab/api/v4/user") return [401, "401 Unauthorized"];
+    if (url === "/wiki/api/v4/user") return [401, "Please log in"];
     if (forge === undefined || method !== "POST") return [404, "Not Found"];
     if (headers["user-agent"] === undefined) return [403, "a User-Agent header is required"];
     if (headers.authorization !== `${forge.scheme} ${this.#token}`) return [401, `Bad credentials: ${headers.authorization}`];
