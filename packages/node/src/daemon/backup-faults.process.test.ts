@@ -66,7 +66,7 @@ describe("backups that a cluster makes by itself", () => {
     rmSync(root, { recursive: true, force: true });
   });
 
-  it("follow each change, and are at the remote, which was not there before, soon after", async () => {
+  it("follow each change, and are at the remote soon after", async () => {
     execFileSync("git", ["init", "--bare", "--quiet", "--initial-branch=main", remote]);
     await set("app/a", 1);
     const backed = await until(

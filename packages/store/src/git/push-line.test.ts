@@ -1,5 +1,4 @@
 /** Pushes of a history whose older part was cut off, to servers that take only whole ones, as git does by default. */
-import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { noPace } from "../pace.ts";
 import { consolidate } from "./consolidate.ts";
@@ -79,7 +78,7 @@ describe("a history that was cut", { timeout: 60_000 }, () => {
 
   it("goes on from the last commit that was pushed, though that was cut off since", async () => {
     const { dir, remote } = await served();
-    const local = join(folder(), "local.git");
+    const local = folder();
     const repository = await backups(4);
     const first = await push(repository, remote, soon);
     if (!first.ok) throw new Error(first.why);

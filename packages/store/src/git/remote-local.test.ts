@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { chownSync, existsSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { chownSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
 import { noPace } from "../pace.ts";
@@ -25,13 +25,12 @@ import {
 cleanUpAfterEach();
 
 describe("a push to a folder", { timeout: 60_000 }, () => {
-  it("makes the repository where there is none, brings what is missing, and then nothing", async () => {
+  it("makes the repository in an empty folder, brings what is missing, and then nothing", async () => {
     const repository = await backups(5);
-    const dir = join(folder(), "disk", "remote.git");
+    const dir = folder();
     const remote = { url: dir, credentials: null };
     const head = await repository.head();
     expect(await push(repository, remote, soon)).toMatchObject({ ok: true, pushed: head });
-    expect(statSync(dir).mode & 0o777).toBe(0o700);
     expect(everything(dir)).toBe(everything(repository.dir));
     expect(fsck(dir)).toBe("");
     const work = join(folder(), "work");
@@ -58,9 +57,29 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
     expect(fsck(dir)).toBe("");
   });
 
+  it("creates no folder, because its disk may not be mounted", async () => {
+    const dir = join(folder(), "remote.git");
+    const pushed = await push(await backups(1), { url: dir, credentials: null }, soon);
+    expect(pushed).toMatchObject({ kind: "refused", why: expect.stringContaining("mount its disk") });
+    expect(existsSync(dir)).toBe(false);
+  });
+
+  it("begins again in a folder that has lost its backups only if it is forced", async () => {
+    const repository = await backups(1);
+    const commit = (await repository.head()) ?? "";
+    const mountPoint = { url: folder(), credentials: null };
+    const options = { ...soon, before: { commit, as: commit } };
+    expect(await push(repository, mountPoint, options)).toMatchObject({
+      kind: "refused",
+      why: expect.stringContaining("--force"),
+    });
+    expect(readdirSync(mountPoint.url)).toEqual([]);
+    expect(await push(repository, mountPoint, { ...options, force: true })).toMatchObject({ ok: true });
+  });
+
   it("goes on while packs become one", async () => {
     const repository = await backups(12);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     let rests = 0;
     const pace = {
       rest: async () =>
@@ -77,7 +96,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("overwrites nobody's commits unless that is asked for", async () => {
     const repository = await backups(3);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     const remote = { url: dir, credentials: null };
     await push(repository, remote, soon);
     const theirs = foreign(dir);
@@ -132,7 +151,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("of a format that Aether does not know is refused by its name", async () => {
     const repository = await backups(1);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     await push(repository, { url: dir, credentials: null }, soon);
     await more(repository, 1, 1);
     const before = readFileSync(join(dir, "config"), "utf8").replace(
@@ -156,7 +175,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("is for its hooks to refuse, who see the new commits, and they hear of one that was taken", async () => {
     const repository = await backups(2);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", dir], { env: environment });
     const remote = { url: dir, credentials: null };
     const told = join(dir, "told");
@@ -190,7 +209,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it.skipIf(process.getuid?.() !== 0)("runs no hook that belongs to another user (skipped without root)", async () => {
     const repository = await backups(1);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", dir], { env: environment });
     const remote = { url: dir, credentials: null };
     hook(dir, "pre-receive", "exit 0");
@@ -200,7 +219,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("does not fill it with packs", async () => {
     const repository = await backups(1);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     for (let n = 1; n < 60; n++) {
       await more(repository, n, 1);
       expect(await push(repository, { url: dir, credentials: null }, soon)).toMatchObject({ ok: true });
@@ -212,7 +231,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("into one that takes only what goes on from what it has replaces nothing", async () => {
     const repository = await backups(2);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     const remote = { url: dir, credentials: null };
     await push(repository, remote, soon);
     git(dir, "config", "receive.denyNonFastForwards", "true");
@@ -225,7 +244,7 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("that another writer holds the branch of is refused, and leaves nothing", async () => {
     const repository = await backups(2);
-    const dir = join(folder(), "remote.git");
+    const dir = folder();
     await push(repository, { url: dir, credentials: null }, soon);
     await more(repository, 2, 1);
     writeFileSync(join(dir, `${branch}.lock`), "");
@@ -240,8 +259,8 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("of a history that was cut goes on where the other one has the rest, and is cut there too where it has not", async () => {
     const repository = await backups(6);
-    const dir = join(folder(), "early.git");
-    const late = join(folder(), "late.git");
+    const dir = folder();
+    const late = folder();
     await push(repository, { url: dir, credentials: null }, soon);
     await more(repository, 6, 3);
     await cutHistory(repository, 3);

@@ -28,7 +28,7 @@ type Config = ReadonlyMap<string, string>;
  * Diverged, {@link Refused}, BranchMoved, or what the file system says.
  */
 export async function pushLocal({ repository, head, transfer }: Pushing, dir: string, how: HowToPush): Promise<Sent> {
-  const { other, config } = await openOrMake(dir);
+  const { other, config } = await openOrMake(dir, how);
   const theirs = await other.head();
   if (theirs === head) return { pushed: head, as: head, objects: 0, bytes: 0 };
   const known = async (): Promise<ReadonlySet<Oid>> => {
@@ -103,11 +103,13 @@ export async function openLocal(dir: string): Promise<Repository> {
   throw new Refused(`${dir} is no git repository`);
 }
 
-async function openOrMake(dir: string): Promise<{ readonly other: Repository; readonly config: Config }> {
+/** A disk that is not mounted shows as a missing or an empty folder. Backups there would lie on the member's own disk, and count as safe. */
+async function openOrMake(dir: string, how: HowToPush): Promise<{ readonly other: Repository; readonly config: Config }> {
   const names = await readdir(dir).catch(orMissing);
-  if (names === undefined || names.length === 0) {
-    // Backups show all settings, so only the owner may read the folder until they decide otherwise.
-    await mkdir(dir, { recursive: true, mode: 0o700 });
+  if (names === undefined) throw new Refused(`${dir} does not exist: mount its disk, or create it there with mkdir -m 700`);
+  if (names.length === 0) {
+    if (how.before !== null && !how.force)
+      throw new Refused(`${dir} has had backups, and is empty: mount its disk, or begin again with aether backup push --force`);
     await mkdir(join(dir, "objects")).catch((cause: NodeJS.ErrnoException) => {
       throw cause.code === "EEXIST" ? new Contested(`somebody else is making a repository in ${dir}`, { cause }) : cause;
     });

@@ -34,7 +34,7 @@ export async function copyToRemote(
     yield* partsOfFile(here.fileOf(digest), offset);
   }
   if (dir === null) return pushChunks(remote, { ref: refOf(digest), bytes, signal }, read);
-  // The repository must exist first. If its disk is not mounted, files in its place would keep backups from creating it.
+  // The repository must exist first. Otherwise its disk may not be mounted.
   await openLocal(dir);
   const there = new ArtifactFolder(dir);
   if ((await there.verify(digest, signal)) === "sound") return;
