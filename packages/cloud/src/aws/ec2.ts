@@ -188,11 +188,12 @@ function runParams(request: RunInstance): Params {
 export const parseArchitectures = (instanceType: XmlNode): readonly string[] =>
   neededList(neededChild(instanceType, "processorInfo"), "supportedArchitectures").map(({ text }) => text);
 
-/** The account's own setting decides on encryption. Asking for it here would fail where the caller may not use the account's key. */
+/** The disk holds the cluster's secrets. EC2 encrypts it with the account's default key, also if the image is not encrypted. */
 const diskParams = ({ device, sizeGiB }: RootDisk): Params => [
   ["BlockDeviceMapping.1.DeviceName", device],
   ["BlockDeviceMapping.1.Ebs.VolumeSize", String(sizeGiB)],
   ["BlockDeviceMapping.1.Ebs.VolumeType", "gp3"],
+  ["BlockDeviceMapping.1.Ebs.Encrypted", "true"],
   ["BlockDeviceMapping.1.Ebs.DeleteOnTermination", "true"],
 ];
 

@@ -153,12 +153,12 @@ it("the leader may fill the target group that the file names, and one with the c
   expect(await runPromise(flip(leader.loadBalancers!.reconcile("other", testOwner, [id])))).toMatchObject(forbidden);
 });
 
-it("the root disk is a gp3 volume, unless the image may not be read and no size is named", async () => {
+it("the root disk is an encrypted gp3 volume, unless the image may not be read and no size is named", async () => {
   await order(world.provider, "n1", { image: "debian-13" });
   world.fake.deniedActions.push("ec2:DescribeImages");
   await order(world.provider, "n2");
   await expect(order(world.provider, "n3", { diskGiB: 50 })).rejects.toMatchObject(forbidden);
-  expect(world.fake.living().map(({ disk }) => disk)).toMatchObject([{ type: "gp3" }, { sizeGiB: 8 }]);
+  expect(world.fake.living().map(({ disk }) => disk)).toMatchObject([{ type: "gp3", isEncrypted: true }, { sizeGiB: 8 }]);
 });
 
 it("preflight passes in a new account, and only warns of what the credentials may not make", async () => {

@@ -16,7 +16,7 @@ export interface FakeInstance {
   readonly role: string | null;
   readonly addresses: MachineAddresses;
   readonly securityGroups: readonly string[];
-  readonly disk: { readonly sizeGiB: number; readonly type: string };
+  readonly disk: { readonly sizeGiB: number; readonly type: string; readonly isEncrypted: boolean };
   tags: Record<string, string>;
   state: string;
   reason: string;
@@ -79,5 +79,5 @@ export function orderedDisk(of: ReadonlyMap<string, string>): FakeInstance["disk
   const sizeGiB = Number(field("VolumeSize") ?? image.diskGiB);
   if (sizeGiB < image.diskGiB)
     throw new Refused(400, "InvalidBlockDeviceMapping", `Volume of size ${sizeGiB}GB is smaller than snapshot`);
-  return { sizeGiB, type: field("VolumeType") ?? "gp2" };
+  return { sizeGiB, type: field("VolumeType") ?? "gp2", isEncrypted: field("Encrypted") === "true" };
 }

@@ -248,7 +248,6 @@ const rootDiskOf = ({ id, zone, disk, tags }: FakeInstance): FakeVolume => ({
   id: id.replace("i-", "vol-"),
   zone,
   ...disk,
-  isEncrypted: false,
   shownAt: 0,
   tags,
   modifications: [],
