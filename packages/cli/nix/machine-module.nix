@@ -22,8 +22,12 @@
   # The installer has written /etc/systemd/network/10-aether-*.
   systemd.network.enable = true;
   networking.useDHCP = lib.mkDefault false;
-  # As on Aether's own system. The agent closes private ports itself, and cannot open others in NixOS's firewall.
-  networking.firewall.enable = lib.mkDefault false;
+  # Neither value is safe to assume: off exposes the host's other services, and on shuts out the workloads' visitors.
+  networking.firewall.enable = lib.mkDefault (throw ''
+    Set networking.firewall.enable. Aether's agent cannot open ports in NixOS's firewall.
+    With true, open the ports of the private network and of your workloads yourself.
+    With false, the agent still closes the workloads' private ports, but the host's own services are open.
+  '');
 
   # Among sshd's default keys is /etc/ssh/ssh_host_ed25519_key, which the installer has made and the cluster knows.
   services.openssh.enable = lib.mkDefault true;

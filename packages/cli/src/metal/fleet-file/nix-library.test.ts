@@ -159,6 +159,7 @@ interface Modules {
     };
   };
   readonly machine: Tree;
+  readonly hasFirewallDefault: boolean;
 }
 
 describe.skipIf(!hasNix)("the NixOS modules", { timeout: 60_000 }, () => {
@@ -214,6 +215,8 @@ describe.skipIf(!hasNix)("the NixOS modules", { timeout: 60_000 }, () => {
     expect(named).toContain("/usr/bin/unshare");
     expect(named.filter((path) => !linked.includes(path) && !spared.includes(path))).toEqual([]);
   });
+
+  it("turn the firewall neither off nor on unasked", () => expect(modulesWith({}).hasFirewallDefault).toBe(false));
 
   it("mount what the installer makes, and meet what a rollout requires", () => {
     expect(modulesWith({}).machine).toMatchObject({

@@ -22,8 +22,10 @@ let
   agent = import modules.agent { inherit lib pkgs config; };
   defaults = builtins.mapAttrs (_: option: option.default) agent.options.services.aether-agent;
   config.services.aether-agent = defaults // settings;
+  machine = import modules.machine { inherit lib; };
 in
 {
   agent = agent.config;
-  machine = removeAttrs (import modules.machine { inherit lib; }) [ "imports" ];
+  machine = removeAttrs machine [ "imports" "networking" ];
+  hasFirewallDefault = (builtins.tryEval machine.networking.firewall.enable).success;
 }
