@@ -11,6 +11,8 @@ import { isAgentOnTrial } from "../../maintenance/agent-upgrade/state.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { hostKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolOf, poolRules } from "../../workloads/pool/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { hasOnlyEmptyVolumes } from "../../storage/volume/empty-volumes.ts";
 import { incarnationOf, contactOf } from "../../cluster/agent/contact.ts";
 import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
 import type { Guards } from "./guards.ts";
@@ -88,10 +90,19 @@ export function needsProof(world: World, node: string): boolean {
   const host = hostKey(node, agent.incarnation);
   if (holdsUnusedDisk(world, node, agent.incarnation) && !isTakenDown(world, node)) return true;
   if (agentLifecycle(agent) !== "active") return world.countBy(placements, "singleton", host) > 0;
-  // Only exclusive placements have volumes, which spares reading the rows of most nodes.
-  if (world.countBy(placements, "movable", host) > world.countBy(placements, "exclusive", node)) return true;
-  const hasMovableWork = world.by(placements, "movable", host).some(({ row }) => !isTiedByData(world, row));
-  return hasMovableWork || awaitsFailover(world, node, agent.incarnation);
+  if (awaitsFailover(world, node, agent.incarnation)) return true;
+  // Only exclusive placements have data, which spares reading the rows of most nodes.
+  if (world.countBy(placements, "exclusive", node) === 0) return world.countBy(placements, "movable", host) > 0;
+  const rows = world.by(placements, "movable", host).map(({ row }) => row);
+  const { tied = [], free = [] } = Object.groupBy(rows, (row) => (isTiedByData(world, row) ? "tied" : "free"));
+  // The host stays off, and so does a database whose only volume is there. That is too much to pay for work that moves anyway once the
+  // node is lost.
+  return tied.length === 0 ? free.length > 0 : free.some((row) => waitsForProof(world, row));
+}
+
+function waitsForProof(world: World, row: PlacementRow): boolean {
+  const spec = world.get(workloads, row.workload)?.row.spec;
+  return row.exclusive === true && (spec === undefined || !hasOnlyEmptyVolumes(world, spec, row));
 }
 
 /** Whether the host may have a cloud disk mounted that none of its instances uses. Only a proof lets another node have that disk. */

@@ -22,7 +22,7 @@ import { findDisk } from "../../storage/cloud-disk/users.ts";
 import { zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
 import { mayGetNode } from "../../migration/disk/drain.ts";
 import { findDiskSet } from "../../scheduling/disks/disk-set.ts";
-import { hasOnlyEmptyVolumes } from "../../scheduling/plan/empty-volumes.ts";
+import { hasOnlyEmptyVolumes } from "../../storage/volume/empty-volumes.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 
 /** For the auction, the order and the receipts. */

@@ -36,7 +36,7 @@ import { requestOfInstance, type DiskRequest } from "../../storage/cloud-disk/al
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { explainDiskWait } from "../../storage/cloud-disk/show.ts";
 import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
-import { hasOnlyEmptyVolumes, isExclusiveWithoutVolumes, tiesInstance } from "./empty-volumes.ts";
+import { hasOnlyEmptyVolumes, isExclusiveWithoutVolumes, tiesInstance } from "../../storage/volume/empty-volumes.ts";
 
 export interface PendingInstance {
   readonly slot: string;

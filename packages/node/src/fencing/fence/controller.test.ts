@@ -48,6 +48,21 @@ describe("a silent node", () => {
     ]);
   });
 
+  it.each([
+    ["stays on beside a service that moves without a proof", false, []],
+    ["is switched off for a singleton that waits for the proof", true, ["a1 off"]],
+  ] as const)("with the only copy of a volume %s", async (_title, singleton, orders) => {
+    r = new Rack("a1");
+    await r.run("files", {}, { volumes: [{ name: "data", path: "data", sizeBytes: 1_000, driver: "folder" }] });
+    await r.run("web", {}, { singleton });
+    r.join("a2");
+    r.wire("a1");
+    await silence(18_000);
+    await r.contact("a1", "lost");
+    await r.pass(60_000);
+    expect([r.orders, r.show("web").node]).toEqual([orders, "a2"]);
+  });
+
   it("is left alone if it speaks while its switch is being read", async () => {
     r.faults = { read: () => new Promise((resolve) => r.clock.after(3_000, () => resolve({ power: "on", evidence: "On" }))) };
     await silence(6_000);

@@ -1,7 +1,7 @@
 /** When the empty volumes of an image's `VOLUME`s (workloads/placement/volume-watch.ts) let an instance go to another node. */
 import type { World } from "../../kernel/world.ts";
 import { allCopyHolders, openMoveOf } from "../../migration/volume/state.ts";
-import { isKnownEmpty, volumes, type Volume } from "../../storage/volume/state.ts";
+import { isKnownEmpty, volumes, type Volume } from "./state.ts";
 import { needsNode } from "../../workloads/capacity/volume-growth.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { isExclusive } from "../../workloads/placement/instances.ts";
