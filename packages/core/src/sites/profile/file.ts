@@ -63,10 +63,11 @@ const thresholds = table({
 
 const window = keys.spelled((text) => (isWindow(text) ? text : null), windowRule);
 const classes = Object.fromEntries(
-  gatedEntries.map(([name, { title, classes: allowed }]) => [
-    name,
-    optional(choice(...allowed), `"${allowed[1]}"`, `The class of ${title}. Without it: \`${allowed[0]}\`.`),
-  ]),
+  gatedEntries.map(([name, { title, classes: allowed, needsTwoPeople }]) => {
+    const rule = needsTwoPeople ? "It always needs two people." : `Without it: \`${allowed[0]}\`.`;
+    const example = needsTwoPeople ? "disabled" : allowed[1];
+    return [name, optional(choice(...allowed), `"${example}"`, `The class of ${title}. ${rule}`)];
+  }),
 ) as Record<GatedOperation, keys.Key<RiskClass, true>>;
 
 const operations = table({
