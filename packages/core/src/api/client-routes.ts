@@ -115,6 +115,7 @@ export const clientRoutes = {
     list: "GET /v1/pools",
     get: "GET /v1/pools/{name}",
     impact: "POST /v1/pools/{name}/impact",
+    labelImpact: "POST /v1/nodes/{name}/label-impact",
     set: "PUT /v1/pools/{name}",
     remove: "DELETE /v1/pools/{name}",
   },

@@ -12,6 +12,7 @@ import {
   reason,
   tableAndJson,
   timeout,
+  yes,
 } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
@@ -151,7 +152,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       nodeArgument,
       { name: "labels", about: "any number of KEY=VALUE to set, and KEY- to remove", optional: true, many: true },
     ],
-    flags: [...profileFlags, { name: "clear-limits", kind: "switch", about: "remove the limits that it has" }],
+    flags: [...profileFlags, { name: "clear-limits", kind: "switch", about: "remove the limits that it has" }, yes],
     outputs: tableAndJson,
     load: () => import("./label.ts"),
   },

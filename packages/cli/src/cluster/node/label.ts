@@ -5,6 +5,8 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { profileFlags } from "../../base/terminal/flags.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import { confirmDisplacement } from "../../base/nodes/displacement.ts";
+import { nullIfNotFound } from "../../base/placement/read.ts";
 import { labelsText, limitsText, parseProfileFlags } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 
@@ -30,6 +32,9 @@ export const run: Run = (call, shell) => {
     throw usage(`the label ${JSON.stringify(both)} is both set and removed`, "KEY=VALUE alone replaces a value");
   return withAgents(call, shell, async ({ api }) => {
     const name = await nodeNamed(api, call.arg("node"));
+    // A member that has yet to be upgraded does not know the route.
+    const impact = await clientOf(api).pools.labelImpact(name, { body }).catch(nullIfNotFound);
+    if (impact !== null) await confirmDisplacement(impact, call, shell);
     const { index, changed } = await clientOf(api).agents.label(name, once({ body }));
     const { agent } = await readNode(api, name);
     if (agent === undefined)

@@ -5,9 +5,9 @@ import { Pool } from "@aether/core/internal/workloads/pool/events";
 import { defaultPool, rebalanceRules } from "@aether/core/internal/workloads/pool/state";
 import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/internal/workloads/pool/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
+import { confirmDisplacement } from "../../base/nodes/displacement.ts";
 import { labelsText, parseLabel } from "../../base/nodes/profile.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { parseDuration } from "../../base/terminal/parse.ts";
@@ -143,13 +143,9 @@ function parseWeights(text: string): unknown {
   return { cpu, memory, disk };
 }
 
-const firstNames = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");
-
 /** Asks the cluster which running instances this selector would displace and, if there are any, asks the user to confirm. */
 async function confirmImpact(api: Api, selector: Pool["selector"], call: Invocation, shell: Shell): Promise<PoolImpact> {
   const impact = await clientOf(api).pools.impact(call.arg("name"), { body: { selector } });
-  if (impact.instances === 0) return impact;
-  shell.err(`note: this changes the pool of ${firstNames(impact.nodes)}; ${firstNames(impact.workloads)} must leave there\n`);
-  await confirm(shell, `this moves or stops ${counted(impact.instances, "running instance")}`, call.switched("yes"));
+  await confirmDisplacement(impact, call, shell);
   return impact;
 }

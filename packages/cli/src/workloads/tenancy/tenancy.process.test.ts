@@ -42,6 +42,9 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     expect(await admin("node list --pool batch")).toMatch(/^n1 .* batch/m);
     await admin(`run ${write("vault.toml", 'command = ["sleep", "600"]\nreplicas = 2\npool = "batch"\nspread = "node"')}`);
     expect(await admin("pool remove batch", 4)).toContain("moves or stops 2 running instances");
+    for (const change of ["rack-", "--pool other"])
+      expect(await admin(`node label n1 ${change}`, 4)).toMatch(/vault must leave n1.*moves or stops 2 running instances/s);
+    await admin("node label n1 shelf=s1");
     await admin("pool set batch --preemption on --if-version 7", 4);
     await admin("pool set batch --preemption maybe", 2);
     expect(await admin("pool set batch --host-reserve 95", 2)).toContain('--host-reserve "95"');

@@ -8,7 +8,7 @@
  * The rules that `withRow` wraps first refuse an agent that is unknown or has left. The leader's own rules never refuse.
  * The data guard (registry.ts) wraps these rules: it may still refuse an accepted command, if volumes are at stake without consent.
  */
-import { changedProfile, labelsMax } from "../../kernel/labels.ts";
+import { labelsMax } from "../../kernel/labels.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, nothing, type Command, type Decide, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -27,6 +27,7 @@ import { members } from "../member/state.ts";
 import { contactEvent, dutyWord } from "../member/transitions.ts";
 import * as commands from "./commands.ts";
 import { completionEvents, isEvacuated, needsEvacuation } from "./drain.ts";
+import { relabelledProfile } from "./relabel.ts";
 import * as events from "./events.ts";
 import { reclaimEvents } from "./reclaim.ts";
 import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow } from "./state.ts";
@@ -113,21 +114,14 @@ function decideLeave(row: AgentRow, { id }: typeof commands.LeaveAgent.Type): De
   return { events: [events.AgentShutdownStarted.of(id, { forced: false, reason: "it asked to leave" })] };
 }
 
-/**
- * Changes the profile in three steps: `clearLimits` drops the old limits, the given class, pool, labels and limits are merged in, and the
- * labels in `remove` go. So a label that is both given and removed is removed, and only the remaining labels count towards the limit.
- */
 function decideLabel(row: AgentRow, command: typeof commands.LabelAgent.Type): Decision {
-  const { id, remove = [] } = command;
+  const { id } = command;
   if (row.revoked) return illegalTransition(id, row, joinAgainHint);
   if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
 
-  const base = command.clearLimits === true ? { ...row.profile, limits: {} } : row.profile;
-  const merged = changedProfile(base, command);
-  const labels = Object.entries(merged.labels).filter(([key]) => !remove.includes(key));
-  if (labels.length > labelsMax) return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
-
-  const profile = { ...merged, labels: Object.fromEntries(labels) };
+  const profile = relabelledProfile(row.profile, command);
+  if (Object.keys(profile.labels).length > labelsMax)
+    return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
   if (canonicalJson(profile) === canonicalJson(row.profile)) return nothing;
   return { events: [events.AgentLabelled.of(id, { profile })] };
 }

@@ -1,16 +1,19 @@
 /** The routes of pools. */
 import * as Schema from "effect/Schema";
 import { defaultProfile, Labels } from "../../kernel/labels.ts";
+import { labelFields } from "../../cluster/agent/commands.ts";
+import { relabelledProfile, type LabelChange } from "../../cluster/agent/relabel.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import type { World } from "../../kernel/world.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { matchesProfile } from "../placement/eligibility.ts";
 import { isActive, placements } from "../placement/state.ts";
 import { RemovePool, SetPool } from "./commands.ts";
 import { Pool } from "./events.ts";
 import { poolAmong, pools, poolRules, selectingPools } from "./state.ts";
-import { workloads } from "../workload/state.ts";
+import { workloads, type WorkloadRow } from "../workload/state.ts";
 import { sumUsage } from "../capacity/ledger.ts";
 import { Usage } from "../capacity/shapes.ts";
 
@@ -75,6 +78,17 @@ export const poolRoutes = routeGroup("pools", "Sets of nodes, and the rules of t
     success: PoolImpact,
     read: (world, { params, payload }) => estimateImpact(world, params.name, payload.selector),
   }),
+  labelImpact: route({
+    method: "POST",
+    path: "/v1/nodes/{name}/label-impact",
+    params: one.params,
+    roles: ["operator"],
+    summary: "The instances that this change of labels would displace",
+    description: "It changes nothing.",
+    payload: Schema.Struct(labelFields),
+    success: PoolImpact,
+    read: (world, { params, payload }) => estimateLabelImpact(world, params.name, payload),
+  }),
   set: route({
     ...one,
     method: "PUT",
@@ -110,7 +124,7 @@ const summarisePool = (world: World, name: string, nodes: readonly string[]): Po
   reserved: sumUsage(world, "node", nodes),
 });
 
-/** What giving the pool this selector would move. Jobs are not counted, because they finish where they are. */
+/** What giving the pool this selector would move. */
 function estimateImpact(world: World, name: string, selector: Pool["selector"]): PoolImpact {
   const before = selectingPools(world);
   const changed = Object.keys(selector).length === 0 ? [] : [{ id: name, row: { selector } }];
@@ -120,11 +134,33 @@ function estimateImpact(world: World, name: string, selector: Pool["selector"]):
     .by(agents, "standing", "active")
     .filter(({ row }) => poolAmong(before, row.profile) !== poolAmong(after, row.profile));
   const displaced = nodes.flatMap(({ id, row: { profile } }) =>
-    world
-      .by(placements, "node", id)
-      .filter(({ row }) => isActive(row) && row.workloadType !== "job")
-      .map(({ row }) => row.workload)
-      .filter((workload) => world.get(workloads, workload)?.row.spec.constraints.pool !== poolAmong(after, profile)),
+    listWorkloadsOn(world, id).filter(({ row }) => row.spec.constraints.pool !== poolAmong(after, profile)),
   );
-  return { nodes: nodes.map(({ id }) => id), instances: displaced.length, workloads: [...new Set(displaced)].toSorted() };
+  return summariseImpact(
+    nodes.map(({ id }) => id),
+    displaced,
+  );
 }
+
+function estimateLabelImpact(world: World, node: string, change: LabelChange): PoolImpact {
+  const before = world.get(agents, node)?.row.profile ?? defaultProfile;
+  const after = relabelledProfile(before, change);
+  const displaced = listWorkloadsOn(world, node).filter(
+    ({ row: { spec } }) =>
+      matchesProfile(world, node, before, spec.constraints) && !matchesProfile(world, node, after, spec.constraints),
+  );
+  return summariseImpact([node], displaced);
+}
+
+/** The workload of each instance on the node. Jobs are left out, because they finish where they are. */
+const listWorkloadsOn = (world: World, node: string): readonly Stored<WorkloadRow>[] =>
+  world
+    .by(placements, "node", node)
+    .filter(({ row }) => isActive(row) && row.workloadType !== "job")
+    .flatMap(({ row }) => world.get(workloads, row.workload) ?? []);
+
+const summariseImpact = (nodes: readonly string[], displaced: readonly Stored<WorkloadRow>[]): PoolImpact => ({
+  nodes,
+  instances: displaced.length,
+  workloads: [...new Set(displaced.map(({ id }) => id))].toSorted(),
+});

@@ -381,7 +381,7 @@ export function nodeFaults(scene: Scene): readonly Fault[] {
       title: "a label that was taken from a node",
       files: { labelled: workload("labelled", idle, 'constraints = { labels = { tier = "gold" } }') },
       async plant() {
-        await scene.aether("node label n1 tier-");
+        await scene.aether("node label n1 tier- --yes");
         // A running instance stays where it is, so the fault shows at its next start.
         await scene.aether("workload stop labelled");
         await scene.aether("workload start labelled --detach");
