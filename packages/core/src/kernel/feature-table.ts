@@ -30,6 +30,7 @@ export const featureTable = {
   ownRepositories: { level: 9, agents: true, title: "a backup repository and key for each application" },
   upkeepRounds: { level: 9, agents: true, title: "checks and prunes that the volumes of a repository share" },
   capturesInPasses: { level: 9, agents: true, title: "backups of folders that pause only for the last changes" },
+  requiredUndo: { level: 9, agents: true, title: "restores that require their undo" },
   backupsInBucket: { level: 9, title: "the cluster's backups in the bucket of `[volume_backup]`" },
   sharedMounts: { level: 9, title: "mounted folders that all nodes share" },
   commandSecrets: { level: 9, agents: true, title: "secrets in commands" },

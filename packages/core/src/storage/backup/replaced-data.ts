@@ -1,7 +1,12 @@
 /**
  * A restore, a rollback and a machine's revert keep the data that they replace, as a snapshot of each volume. So a rollback to that
  * snapshot undoes them. It is removed after a day, or earlier if room runs short (low-pools.ts).
+ *
+ * Only the node knows whether its pool has room for both. If it has not, the job fails and changes nothing. The next plan says so, and
+ * that job goes on without the snapshot if it must, because a full pool must not bar a restore for good.
  */
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
@@ -11,7 +16,7 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import type { Terms } from "../job/events.ts";
 import { keptSnapshotName, ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
 import type { Outcome, Snapshot } from "../job/shapes.ts";
-import { replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { replacedBy, replacesData, volumeJobs, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { describeVolume } from "../consent/volume.ts";
 import { formatData } from "../consent/text.ts";
 import { volumes } from "../volume/state.ts";
@@ -26,8 +31,23 @@ import { excludedFoldersOf, listSnapshots } from "./target.ts";
 /** A removal that has failed is tried again after this time. */
 const retryMs = 3_600_000;
 
-/** Why a job on `node` would not keep the data of these volumes, or null. The node may still lack the room. */
+/** Why a job on `node` might not keep the data of these volumes, or null. */
 export function whyNotKept(world: World, disks: readonly string[], node: string): string | null {
+  const lack = disks.some((volume) => hasLackedRoom(world, volume)) ? `${node} had no room for it at the last attempt` : null;
+  return findObstacle(world, disks, node) ?? lack;
+}
+
+/** Whether a job has failed for the room of its snapshot since the volume's data was last replaced. */
+function hasLackedRoom(world: World, volume: string): boolean {
+  const newest = world
+    .by(volumeJobs, "volume", volume)
+    .filter(({ row }) => replacesData(row.task) && (row.state === "succeeded" || row.outcome.kept?.whyNot !== undefined))
+    .toSorted((a, b) => a.row.requested.index - b.row.requested.index)
+    .at(-1);
+  return newest?.row.state === "failed";
+}
+
+function findObstacle(world: World, disks: readonly string[], node: string): string | null {
   for (const volume of disks) {
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return "there is none";
@@ -38,9 +58,12 @@ export function whyNotKept(world: World, disks: readonly string[], node: string)
   return snapshotExcess(world, disks[0] ?? "", false, disks);
 }
 
-export function keepingTerms(world: World, { id, row }: VolumeJob, node: string): Pick<Terms, "keepAs"> {
-  const isKept = replacesData(row.task) && whyNotKept(world, replacedBy(row), node) === null;
-  return isKept ? { keepAs: keptSnapshotName(id) } : {};
+export function keepingTerms(world: World, { id, row }: VolumeJob, node: string): Pick<Terms, "keepAs" | "mustKeep"> {
+  const disks = replacedBy(row);
+  if (!replacesData(row.task) || findObstacle(world, disks, node) !== null) return {};
+  const canRefuse = supports(world, "requiredUndo") && agentSupports(world, node, "requiredUndo");
+  const isPromised = canRefuse && whyNotKept(world, disks, node) === null;
+  return { keepAs: keptSnapshotName(id), ...(isPromised && { mustKeep: true as const }) };
 }
 
 /** What a restore on the volume's own node would replace. Undefined while it has no data. */

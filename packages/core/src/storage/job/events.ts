@@ -76,6 +76,8 @@ export const Terms = Schema.Struct({
   disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), machineVolumesMax)),
   /** The name of the snapshot in which the node keeps the data that the job replaces. */
   keepAs: Schema.optionalKey(SnapshotName),
+  /** The job fails before its swap if the pool lacks the room for `keepAs`. Feature level 9. */
+  mustKeep: Schema.optionalKey(Schema.Literal(true)),
   /** Only of an application's volume: the workload in one of whose instances the hooks run. */
   lead: Schema.optionalKey(Name),
   /** The folders of this volume that a backup leaves out, each below its top. */

@@ -1,4 +1,6 @@
 /** The leader's side of the data that restores keep, and of the drain before a restore. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -71,6 +73,21 @@ describe("the data that a restore replaces", () => {
   it("is named by the plan", async () => {
     const m = await running();
     expect(planRestore(m.world, id)).toEqual({ replaces: "1 GiB on a1, no backup", whyNotKept: null });
+  });
+
+  it("must be kept, unless the plan has said that the last attempt lacked the room", async () => {
+    const m = await running({ schedule: yearly }, {}, 9);
+    m.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(m.world), level: 9 })]);
+    const mustKeep = (job: string) => m.world.get(volumeJobs, job)?.row.order?.mustKeep;
+    const first = await ask(m, restore);
+    expect(mustKeep(first)).toBe(true);
+    const kept = { name: keepAsOf(m, first) ?? "", volumes: [], whyNot: "no room" };
+    await report(m, first, { outcome: { fault: "no room", kept } });
+    expect(planRestore(m.world, id)?.whyNotKept).toBe("a1 had no room for it at the last attempt");
+    const second = await ask(m, restore);
+    expect(mustKeep(second)).toBeUndefined();
+    await finish(m, second);
+    expect(planRestore(m.world, id)?.whyNotKept).toBeNull();
   });
 
   it("is kept on DRBD too", async () => {

@@ -33,7 +33,7 @@ import { arrivingBy, writtenBy, type Instances, type Job, type JobVolume, type V
 import { noteLocalRepository } from "./local-repository.ts";
 import { endLeftMachineCopy } from "./machine-copy.ts";
 import { fitIntoFrame } from "./outcome-size.ts";
-import { noteKeptData } from "./replaced-data.ts";
+import { noteKeptData, refuseSwapWithoutUndo } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { changePassword } from "./repositories/keys.ts";
 import { Repositories } from "./repositories/repositories.ts";
@@ -238,7 +238,7 @@ export class JobRunner {
         return whileRoomLasts(measure, (full) => work(AbortSignal.any([signal, full])));
       },
     });
-    return {
+    const job: Job = {
       ...ports,
       ...on(order),
       on,
@@ -266,11 +266,12 @@ export class JobRunner {
         return () => void this.#changes.off("change", checkWriter);
       },
       refuseIfMoved: () => this.#refuseIfMoved(),
-      awaitSwap: () => this.#awaitSwap(signal),
+      awaitSwap: () => refuseSwapWithoutUndo(job).then(() => this.#awaitSwap(signal)),
       awaitStep: (step, until) => this.#awaitStep(step, until),
       inSlot: (work) => slot.hold(() => (signal.aborted ? Promise.reject(signal.reason as Error) : work()), signal),
       acceptReader: () => this.reader.accept(signal),
     };
+    return job;
   }
 
   #followWaits(slot: JobSlot, signal: AbortSignal): Pick<ResticSetting, "onLocked" | "beforeRetry" | "onSilence"> {

@@ -100,7 +100,7 @@ describe.skipIf(!has("qemu-img"))("a qcow2 image", { timeout: 60_000 }, () => {
     io("read -P 0 1M 1M");
   });
 
-  it("is not kept if the swap would then lack room, and the job says so", async () => {
+  it("stays as it is if the swap lacks room for an undo, unless the job may do without", async () => {
     const { driver, io, rollBack } = await changedAfterSnapshot();
     const pool = {
       name: "the disk",
@@ -111,10 +111,14 @@ describe.skipIf(!has("qemu-img"))("a qcow2 image", { timeout: 60_000 }, () => {
       lostSnapshots: [],
     };
     Object.assign(driver, { measurePool: () => Promise.resolve(pool) });
-    expect(await rollBack("one", { keepAs: "kept" })).toEqual({
+    const outcome = {
       kept: { name: "kept", volumes: [], whyNot: expect.stringContaining("the disk has no room for the old data") },
       snapshots: ["one"],
-    });
+    };
+    const fault = expect.stringContaining("No data has changed");
+    expect(await rollBack("one", { keepAs: "kept", mustKeep: true, swap: null })).toEqual({ ...outcome, fault });
+    io("read -P 2 0 2M");
+    expect(await rollBack("one", { keepAs: "kept" })).toEqual(outcome);
     io("read -P 1 0 1M");
   });
 });

@@ -1,4 +1,4 @@
-/** Keeps the data that a job replaces as a snapshot, if its order names one and there is room. The job goes on in any case. */
+/** Keeps the data that a job replaces as a snapshot, if its order names one and there is room. */
 import { faultCharsMax } from "@aether/core/internal/storage/job/limits";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
@@ -11,8 +11,29 @@ import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 /** qemu-img check's exit code for an image that only wastes room. */
 const leakedClustersCode = 3;
+const oldBesideNew = "the old data beside the new";
 
-/** Call it when the instance has stopped, and before the driver commits the swap. The new data of a restore or an image must be staged. */
+/** Call it when the new data is staged, while the instance still runs. The disks of one driver share a pool. */
+export async function refuseSwapWithoutUndo(job: Job): Promise<void> {
+  const { keepAs: name, mustKeep, swap } = job.order;
+  if (name === undefined || mustKeep !== true || swap !== null) return;
+  const needed = new Map<string, number>();
+  for (const disk of writtenBy(job.order)) {
+    const driver = await job.on(disk).driver();
+    if (!(await driver.has(disk.volume))) continue;
+    const bytes = (needed.get(disk.driver) ?? 0) + (await measureSwap(job, driver, disk, true));
+    needed.set(disk.driver, bytes);
+    await refuseOverfill(driver, bytes, oldBesideNew).catch((cause: unknown) => {
+      noteNotKept(job, name, cause);
+      throw new Error(`${reasonOf(cause)}. No data has changed. If you try again without that room, there is no undo`, { cause });
+    });
+  }
+}
+
+/**
+ * The job goes on even if this fails, since a restore is the repair of a damaged image. Call it when the instance has stopped, and
+ * before the driver commits the swap. The new data of a restore or an image must be staged.
+ */
 export async function keepReplacedData(job: Job, disk: JobVolume): Promise<void> {
   const name = job.order.keepAs;
   if (name === undefined) return;
@@ -25,8 +46,12 @@ export async function keepReplacedData(job: Job, disk: JobVolume): Promise<void>
     await driver.takeSnapshot(disk.volume, name);
     await giveWayToSwap(job, driver, disk);
   } catch (error) {
-    job.outcome.kept = { name, volumes: [], whyNot: reasonOf(error).slice(0, faultCharsMax).toWellFormed() };
+    noteNotKept(job, name, error);
   }
+}
+
+function noteNotKept(job: Job, name: string, error: unknown): void {
+  job.outcome.kept = { name, volumes: [], whyNot: reasonOf(error).slice(0, faultCharsMax).toWellFormed() };
 }
 
 /** Call it when the job has ended, also after a failure. */
@@ -42,7 +67,7 @@ export async function noteKeptData(job: Job): Promise<void> {
 /** With the snapshot the old data frees no room. It is deleted again if the swap would then not fit. */
 async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume): Promise<void> {
   try {
-    await refuseOverfill(driver, await measureSwap(job, driver, disk), "the old data beside the new");
+    await refuseOverfill(driver, await measureSwap(job, driver, disk), oldBesideNew);
   } catch (error) {
     await driver.deleteSnapshot(disk.volume, job.order.keepAs ?? "");
     throw error;
@@ -50,11 +75,11 @@ async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume): Pro
 }
 
 /** The bytes that the swap still takes of the pool. An image or a dataset that has snapshots is overwritten with a copy of its stage. */
-async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume): Promise<number> {
+async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume, withNewSnapshot = false): Promise<number> {
   const { task } = job.order;
   if (isImage(disk.driver)) return measureFolder(scratchFolder(await job.on(disk).place()));
-  if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name)) ?? 0;
-  return (await driver.measureSwap?.(disk.volume)) ?? 0;
+  if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name, withNewSnapshot)) ?? 0;
+  return (await driver.measureSwap?.(disk.volume, withNewSnapshot)) ?? 0;
 }
 
 const measureFolder = async (folder: string): Promise<number> =>

@@ -77,8 +77,9 @@ export class DrbdDriver implements DiskDriver {
   listSnapshots = (id: string) => this.#lvm.listSnapshots(dataOf(id));
   openSnapshot = (id: string, name: string) => this.#lvm.openSnapshot(dataOf(id), name);
   deleteSnapshot = (id: string, name: string) => this.#lvm.deleteSnapshot(dataOf(id), name);
-  measureRollBack = (id: string, name: string) => this.#lvm.measureRollBack(dataOf(id), name);
-  measureSwap = (id: string) => this.#lvm.measureSwap(dataOf(id));
+  measureRollBack = (id: string, name: string, withNewSnapshot?: boolean) =>
+    this.#lvm.measureRollBack(dataOf(id), name, withNewSnapshot);
+  measureSwap = (id: string, withNewSnapshot?: boolean) => this.#lvm.measureSwap(dataOf(id), withNewSnapshot);
 
   attach = async (id: string, sizeBytes: number, type: Disk["type"]): Promise<Disk> =>
     (await this.#promoted(id, { sizeBytes, type })).open(type);

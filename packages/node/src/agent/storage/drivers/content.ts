@@ -67,9 +67,12 @@ export interface VolumeContent {
   /** Like `replace`, with a snapshot's content. A driver whose copy may fill the pool makes it inside `hold`. */
   rollBack(id: string, name: string, hold?: Hold): Promise<void>;
   /** The most that `rollBack` takes of the pool. Only a driver that cannot make its copy while the instance runs tells it. */
-  measureRollBack?(id: string, name: string): Promise<number>;
-  /** Inside `replace`, when the stage is filled: what the swap still takes of the pool, given the volume's present snapshots. */
-  measureSwap?(id: string): Promise<number>;
+  measureRollBack?(id: string, name: string, withNewSnapshot?: boolean): Promise<number>;
+  /**
+   * Inside `replace`, when the stage is filled: what the swap still takes of the pool, given the volume's present snapshots.
+   * `withNewSnapshot`, here and above: one more snapshot is yet to be taken.
+   */
+  measureSwap?(id: string, withNewSnapshot?: boolean): Promise<number>;
   /** Rejects if something is mounted in the volume that keeps its data from being replaced. */
   refuseMounts?(id: string): Promise<void>;
   /** Renames the volume with its snapshots, if it is there. No task may run with it. */

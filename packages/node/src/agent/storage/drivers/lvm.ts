@@ -212,13 +212,19 @@ export class LvmDriver implements DiskDriver {
       );
   }
 
-  measureRollBack = async (id: string, name: string): Promise<number> => (this.#pool ? 0 : (await this.#find(id, name))[1].bytes);
+  async measureRollBack(id: string, name: string, withNewSnapshot = false): Promise<number> {
+    if (this.#pool) return 0;
+    const [, { bytes }] = await this.#find(id, name);
+    return bytes + (withNewSnapshot ? thickSnapshotBytes((await this.#volumes()).get(nameOf(id))?.bytes ?? 0) : 0);
+  }
 
   /** Outside a thin pool a volume with snapshots is overwritten, so it must first grow to the draft's size. */
-  async measureSwap(id: string): Promise<number> {
-    if (this.#pool || (await this.listSnapshots(id)).length === 0) return 0;
+  async measureSwap(id: string, withNewSnapshot = false): Promise<number> {
+    if (this.#pool || (!withNewSnapshot && (await this.listSnapshots(id)).length === 0)) return 0;
     const volumes = await this.#volumes();
-    return (volumes.get(temporaryName(id))?.bytes ?? 0) - (volumes.get(nameOf(id))?.bytes ?? 0);
+    const presentBytes = volumes.get(nameOf(id))?.bytes ?? 0;
+    const growthBytes = (volumes.get(temporaryName(id))?.bytes ?? 0) - presentBytes;
+    return growthBytes + (withNewSnapshot ? thickSnapshotBytes(presentBytes) : 0);
   }
 
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
@@ -291,7 +297,7 @@ export class LvmDriver implements DiskDriver {
 
   /** Outside a thin pool it asks for a little more than the origin's size. LVM reduces that to what the blocks and their table need. */
   async #snapshot(origin: string, name: string, { type, bytes }: LogicalVolume): Promise<void> {
-    const room = this.#pool ? [] : ["--size", `${wholeMiB(bytes * 1.01 + 2 ** 20)}b`];
+    const room = this.#pool ? [] : ["--size", `${thickSnapshotBytes(bytes)}b`];
     const tags = ["--addtag", type, "--addtag", `at=${Date.now()}`];
     await lvm("lvcreate", "--yes", "--snapshot", "--name", name, ...tags, ...room, `${this.#group}/${origin}`);
   }
@@ -383,3 +389,6 @@ export class LvmDriver implements DiskDriver {
 
 export const isMounted = async (point: string): Promise<boolean> =>
   (await readFile("/proc/mounts", "utf8")).includes(` ${point} `);
+
+/** Outside a thin pool a snapshot has room for a change of every block, so that it never overflows. */
+const thickSnapshotBytes = (originBytes: number): number => wholeMiB(originBytes * 1.01 + 2 ** 20);

@@ -186,9 +186,10 @@ export class ZfsDriver implements DiskDriver {
   }
 
   /** The draft, and the volume's own copy of that. */
-  async measureRollBack(id: string, name: string): Promise<number> {
+  async measureRollBack(id: string, name: string, withNewSnapshot = false): Promise<number> {
     const dataset = this.datasetOf(id);
     const snapshot = `${this.datasetOf(id)}@${name}`;
+    if (withNewSnapshot) return 2 * Number(await property("referenced", snapshot));
     if (await this.#isNewest(dataset, name)) return 0;
     return Number(await property("referenced", snapshot)) + (await measureOverwrite(dataset, snapshot));
   }
@@ -218,10 +219,11 @@ export class ZfsDriver implements DiskDriver {
   }
 
   /** It flushes the draft, because ZFS counts blocks only some seconds after they are written. */
-  async measureSwap(id: string): Promise<number> {
+  async measureSwap(id: string, withNewSnapshot = false): Promise<number> {
     const dataset = this.datasetOf(id);
     const draft = this.datasetOf(id, "draft");
     await flushToPool(await this.#open(draft), draft);
+    if (withNewSnapshot) return Number(await property("referenced", draft));
     return (await this.snapshotsOf(dataset)).length === 0 ? 0 : measureOverwrite(dataset, draft);
   }
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { statSync } from "node:fs";
 import { join } from "node:path";
+import { refuseOverfill } from "../../../agent/storage/drivers/content.ts";
 import { restoreKeeping, undoesRestore, undoVolume as volume } from "../../../agent/storage/backup/testing/undo-story.ts";
 import { LvmDriver } from "../../../agent/storage/drivers/lvm.ts";
 import { whenIdle, ZfsDriver } from "../../../agent/storage/drivers/zfs.ts";
@@ -27,6 +28,11 @@ export async function zfsUndoRoom(): Promise<void> {
   assert.deepEqual(besideHole, { name: "kept", volumes: [volume] });
   await driver.deleteSnapshot(volume, "kept");
 
+  const measured = driver.replace(volume, terms.sizeBytes, "folder", async ({ path }) => {
+    writeAt(join(path, "file"), 0, randomBytes(4 * MiB));
+    await refuseOverfill(driver, await driver.measureSwap(volume, true), "an undo");
+  });
+  await assert.rejects(measured, /has no room for an undo/);
   const besideData = await restoreFile(0, randomBytes(4 * MiB));
   assert.deepEqual(besideData?.volumes, []);
   assert.match(besideData?.whyNot ?? "", /has no room for the old data beside the new/);
@@ -45,6 +51,10 @@ export async function lvmUndoRoom(): Promise<void> {
   const driver = new LvmDriver("tight");
   const terms = { driver: "lvm", volume, sizeBytes: 32 * MiB } as const;
   writeAt((await driver.attach(volume, 8 * MiB, "device")).path, 0, "old");
+  const measured = driver.replace(volume, terms.sizeBytes, "device", async () => {
+    await refuseOverfill(driver, await driver.measureSwap(volume, true), "an undo");
+  });
+  await assert.rejects(measured, /has no room for an undo/);
   const kept = await restoreKeeping(driver, terms, "device", ({ path }) => writeAt(path, 0, "new"));
   assert.deepEqual(kept?.volumes, []);
   assert.match(kept?.whyNot ?? "", /has no room for the old data beside the new/);
