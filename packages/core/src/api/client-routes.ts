@@ -193,7 +193,7 @@ export const clientRoutes = {
   volumeBackups: {
     list: "GET /v1/volume-backups",
     get: "GET /v1/volume-backups/{id}",
-    checkBucket: "POST /v1/volume-backup-bucket/check",
+    checkRepository: "POST /v1/volume-backup-repository/check",
     request: "POST /v1/volumes/{id}/jobs",
     jobs: "GET /v1/volume-jobs",
     job: "GET /v1/volume-jobs/{id}",

@@ -11,6 +11,7 @@ import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
 import { sshFilterModule } from "./workloads/private-ports/ssh-filter.ts";
 import { factsModule } from "./sites/facts/module.ts";
+import { backupFolderModule } from "./storage/backup/module.ts";
 import { databaseModule } from "./storage/database/module.ts";
 import { passwordModule } from "./storage/database/password-module.ts";
 import { storageModule } from "./storage/module.ts";
@@ -21,6 +22,7 @@ const modules: readonly AgentModule[] = [
   workloadsModule,
   storageModule,
   volumeUsageModule,
+  backupFolderModule,
   databaseModule,
   passwordModule,
   deliveryModule,

@@ -1,5 +1,6 @@
 /** Volumes' replicas, snapshots, backups and migrations on a member. */
 import { defineModule } from "../cluster/module-contract.ts";
+import type { AgentService } from "../cluster/agent-sessions/service.ts";
 import type { OperationDeps } from "../cluster/gateway/operations.ts";
 import { attachmentController } from "./attachments/controller.ts";
 import { volumeJobController } from "./jobs/controller.ts";
@@ -15,6 +16,7 @@ import { diskMoveController } from "./migration/disk-moves.ts";
 
 interface Needs extends AuctionPorts {
   readonly access: StreamService;
+  readonly agents: AgentService;
   readonly operations: OperationDeps;
   readonly secrets: MemberSecrets;
 }
@@ -35,5 +37,6 @@ export const storageModule = defineModule({
     volumeTargetController(p),
     diskMoveController(p),
   ],
-  handlers: (serve) => serve([...volumeBackupHandlers, ...passwordHandlers], (s) => ({ ...s.operations, secrets: s.secrets })),
+  handlers: (serve) =>
+    serve([...volumeBackupHandlers, ...passwordHandlers], (s) => ({ ...s.operations, secrets: s.secrets, agents: s.agents })),
 });

@@ -33,7 +33,7 @@ import { tryChangedRemote } from "./first-push.ts";
 import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 import { parseProcessor } from "../../base/bundle/bundle-files.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
-import { tryBucket } from "../../storage/backup/try-bucket.ts";
+import { tryRepository } from "../../storage/backup/try-repository.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 120_000;
@@ -57,10 +57,12 @@ export const run: Run = async (call, shell) => {
     const done = await (call.switched("dry-run") ? work() : withJournalLock(shell.home, plan.name, work));
     if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
     const remoteWarning = call.switched("dry-run") ? "" : await tryChangedRemote(applying, done);
-    // A key can change while the file stays the same, so every run tries the bucket.
-    const bucketWarning = call.switched("dry-run") ? "" : await tryBucket(connection.api, plan.configuration, applying.inform);
+    // A key can change while the file stays the same, so every run tries the repository.
+    const repositoryWarning = call.switched("dry-run")
+      ? ""
+      : await tryRepository(connection.api, plan.configuration, applying.inform);
     progress.end();
-    shell.err(remoteWarning + bucketWarning);
+    shell.err(remoteWarning + repositoryWarning);
     const shown = done.changes.map((one) => ({ ...one, change: undefined, takesEffect: changeText(one.change, one) }));
     printResult(
       call,

@@ -33,7 +33,7 @@ import { findExistingCluster, preflight } from "../provision/provision.ts";
 import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
-import { tryBucket } from "../../storage/backup/try-bucket.ts";
+import { tryRepository } from "../../storage/backup/try-repository.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 const localWaitMs = 60_000;
@@ -206,7 +206,8 @@ async function build(begun: Bootstrap, { from, withArtifacts, ...options }: Aske
     if (options.drill === undefined && options.isPolicyFromBackup !== true)
       await provideRepositorySecrets(peers.api, b.shell, b.plan.configuration);
     // A drill writes nothing to the bucket.
-    if (options.drill === undefined) b.shell.err(await tryBucket(peers.api, b.plan.configuration, (text) => steps.inform(text)));
+    if (options.drill === undefined)
+      b.shell.err(await tryRepository(peers.api, b.plan.configuration, (text) => steps.inform(text)));
     return ready;
   } finally {
     peers.close();

@@ -50,7 +50,7 @@ it.skipIf(pathOf("restic") === undefined || !canRunS3())(
     }
     for (const key of ["password", "access_key", "secret_key"]) await setSecret(key, "planted-id");
     const apply = `cluster apply ${at("bucket.toml")} --yes`;
-    expect(await aether(apply)).toMatch(/no volume can be backed up to s3:.*`secret_key` does not belong to `access_key`/);
+    expect(await aether(apply)).toMatch(/backups to s3:\S+ fail on n\d: .*`secret_key` does not belong to `access_key`/);
 
     await aether(`run ${workloadFile("notes", "true", 'size = "1MiB"')}`);
     operator.env["AETHER_RECOVERY_PASSPHRASE"] = "five words that nobody guesses";
@@ -190,7 +190,9 @@ ${more}`;
     const apply = `cluster apply ${at("shorter.toml")} --yes`;
     expect(await aether(`${apply} --dry-run`)).toContain("volume db.0.data loses backups sooner: keep_monthly goes from 6 to 0");
     expect(await aether(apply, exit.rejected)).toContain(consent);
-    await aether(apply + consent);
+    expect(await aether(apply + consent)).toMatch(/backups to \S+\/other fail on \w+.*: the folder is missing/);
+    mkdirSync(at("other"));
+    expect(await aether(apply)).not.toContain("backups to");
   });
 
   it("fails if its dump fails inside a pipe", async () => {

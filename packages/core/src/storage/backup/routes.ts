@@ -70,14 +70,16 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
       };
     },
   }),
-  checkBucket: route({
+  checkRepository: route({
     method: "POST",
-    path: "/v1/volume-backup-bucket/check",
+    path: "/v1/volume-backup-repository/check",
     roles: ["operator"],
-    summary: "Have this member write, read, list and delete an object in the bucket of [volume_backup]",
-    description: "`checkedBy` is null if the repository is not on S3, or if the members do not have its keys.",
+    summary: "Try the repository of [volume_backup]",
+    description:
+      "This member writes and deletes a file on a server. Of a folder, the agents say whether they can write to it. " +
+      "`checkedBy` names the nodes that have met the fault, or else those that have tried. It is null if none could, for lack of the keys.",
     success: named(
-      "BucketCheck",
+      "RepositoryCheck",
       Schema.Struct({ checkedBy: Schema.NullOr(Schema.String), fault: Schema.NullOr(Schema.String) }),
     ),
   }),

@@ -1,5 +1,6 @@
 /** Recognises a repository that would be lost together with the volume, as in a folder on which nobody has mounted the storage. */
 import { dirname } from "node:path";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Job } from "./job.ts";
 
@@ -12,6 +13,10 @@ export async function noteLocalRepository(job: Job, agentFolder: string): Promis
   const isLocal = device === (await readDevice(agentFolder)) || device === (await readDevice(dirname(await job.place())));
   if (isLocal) job.outcome.isRepositoryLocal = true;
 }
+
+/** A child process asks, because a mount may hang. A read-only mount refuses root too. */
+export const canWriteTo = (folder: string, withinMs: number): Promise<boolean> =>
+  succeeds(runTool("test", ["-w", `${folder}/.`], { timeout: withinMs }));
 
 /** A child process asks, because a mount may hang. */
 const readDevice = (path: string): Promise<string> => runTool("stat", ["-L", "-c", "%d", "--", path], { timeout: 30_000 });

@@ -30,9 +30,18 @@ export async function prepareSsh({ location, hostKey }: Repository, privateKey: 
     ConnectTimeout: 30,
     ServerAliveInterval: 30,
   };
+  const options = [
+    "-F",
+    "/dev/null",
+    "-i",
+    key,
+    ...Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]),
+  ];
   return {
-    options: ["-F", "/dev/null", "-i", key, ...Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`])],
+    options,
     host: host.replace(/^\[(.*)\]$/, "$1"),
+    /** For `sftp`, which reads its commands from standard input. It needs the brackets of an IPv6 address. */
+    sftpWords: ["-b", "-", ...options, host],
     folder: path.startsWith("/") ? path : `./${path}`,
   };
 }

@@ -69,12 +69,11 @@ function openFolderFiles(setting: FilesSetting): RepositoryFiles {
 
 async function openSftpFiles(setting: FilesSetting): Promise<RepositoryFiles> {
   const { repository, secret, runFolder } = setting;
-  const { options: login, host, folder: top } = await prepareSsh(repository, await secret(repository.sshKey ?? ""), runFolder);
-  const words = ["-b", "-", ...login, host.includes(":") ? `[${host}]` : host];
+  const { sftpWords, folder: top } = await prepareSsh(repository, await secret(repository.sshKey ?? ""), runFolder);
   /** sftp stops at a command that fails, unless that begins with a hyphen. On SIGTERM it ends its ssh too. */
   function send(commands: readonly string[], bytes = 0): Promise<string> {
     const input = [`cd "${top}"`, "ls config", ...commands, ""].join("\n");
-    return inTime(setting, bytes, (options) => runTool("sftp", words, { ...options, input, killSignal: "SIGTERM" }));
+    return inTime(setting, bytes, (options) => runTool("sftp", sftpWords, { ...options, input, killSignal: "SIGTERM" }));
   }
   const isMissing = async (folder: string) => !(await send([`-ls -1 ${dirname(folder)}`])).split("\n").includes(folder);
   return {
