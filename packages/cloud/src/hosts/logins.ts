@@ -18,6 +18,8 @@ export interface Terminal {
   /** Says which host is meant, before ssh itself asks for a password or about a host key. */
   announce(text: string): void;
   askHidden(question: string): Promise<string>;
+  /** Keeps other output off the screen until the person has answered. */
+  whileAsking?<A>(answer: Promise<A>): Promise<A>;
 }
 
 /** For a login that somebody has given to a program, in place of a person's own ssh configuration. ssh then asks no person. */
@@ -212,7 +214,8 @@ export class Logins {
   async #ask<A>(refusal: CloudFailure, question: (terminal: Terminal) => Promise<A>): Promise<A> {
     const terminal = this.#terminal;
     if (terminal === null) throw refusal;
-    return this.#questions.run(() => question(terminal));
+    const answer = this.#questions.run(() => question(terminal));
+    return terminal.whileAsking?.(answer) ?? answer;
   }
 
   /** A new path for a control socket. It may have some 100 bytes, and ssh expands % and $ in it, so a long or unusual TMPDIR is not used. */

@@ -64,11 +64,11 @@ it.each<[Partial<HostFacts>, string]>([
 
 it.each<[Partial<HostFacts>, string]>([
   [{}, "ok: in the kernel"],
-  [{ missingPackages: "wireguard-tools" }, "warning: not installed: wireguard-tools"],
+  [{ missingPackages: "wireguard-tools" }, "ok: will be installed: wireguard-tools"],
   [{ missingPackages: "nftables", hasPackageManager: false }, "no: not installed: nftables"],
-  [{ wireguard: "none" }, "warning: not installed: wireguard-go"],
-  [{ wireguard: "none", missingPackages: "iproute2", hasTun: false }, "warning: not installed: iproute2"],
-  [{ wireguard: "wireguard-go" }, "warning: the kernel has no WireGuard, so the slower wireguard-go is used"],
+  [{ wireguard: "none" }, "ok: will be installed: wireguard-go"],
+  [{ wireguard: "none", missingPackages: "iproute2", hasTun: false }, "ok: will be installed: iproute2"],
+  [{ wireguard: "wireguard-go" }, "ok: wireguard-go, which is slower than the kernel's of Linux 5.6"],
   [{ wireguard: "wireguard-go", hasTun: false }, "no: the kernel has no WireGuard, and wireguard-go needs /dev/net/tun"],
 ])("for the private network, a host with %o gets %s", (facts, expected) => {
   const checks = checkHostFacts({ ...fit, ...facts }, { installations: [], otherHosts: [], hasPrivateNetwork: true });

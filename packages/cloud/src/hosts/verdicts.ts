@@ -72,7 +72,9 @@ function nftables({ hasNftables }: HostFacts): PreflightCheck {
   return warned("nftables", "not installed, so this machine will run no workload that has a private port", hint);
 }
 
-/** What a package manager can bring is only a warning, since it is installed before the node is. */
+export const willBeInstalled = "will be installed";
+
+/** What a package manager can bring passes, since it is installed before the node is. */
 function wireguard({ missingPackages, wireguard: engine, hasTun, hasPackageManager }: HostFacts): PreflightCheck {
   const check = "wireguard";
   const without = `or do without the private network: [network] mode = "off"`;
@@ -87,16 +89,15 @@ function wireguard({ missingPackages, wireguard: engine, hasTun, hasPackageManag
   const missing = `${missingPackages} ${engine === "none" && isKernelKnown ? "wireguard-go" : ""}`.trim();
   if (missing !== "")
     return hasPackageManager
-      ? warned(check, `not installed: ${missing}`, "Aether installs them with the node, from the machine's package sources")
+      ? passed(check, `${willBeInstalled}: ${missing}`)
       : refused(check, `not installed: ${missing}`, `install them, ${without}`);
-  if (engine === "kernel") return passed(check, "in the kernel");
-  return warned(check, "the kernel has no WireGuard, so the slower wireguard-go is used", "for speed, boot Linux 5.6 or later");
+  return passed(check, engine === "kernel" ? "in the kernel" : "wireguard-go, which is slower than the kernel's of Linux 5.6");
 }
 
 /** Only a warning: nothing needs it until a volume is to move. */
 function rsync({ hasRsync, hasPackageManager }: HostFacts, { getsPackages }: Expected): PreflightCheck {
   if (hasRsync) return passed("rsync", "installed");
-  if (getsPackages === true && hasPackageManager) return passed("rsync", "will be installed");
+  if (getsPackages === true && hasPackageManager) return passed("rsync", willBeInstalled);
   const hint = "run there: sudo apt-get install rsync (or dnf install rsync)";
   return warned("rsync", "not installed, so no volume can move to or from this machine", hint);
 }

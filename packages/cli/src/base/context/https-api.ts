@@ -6,6 +6,8 @@ import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/i
 import { clientTls, type TlsMaterial } from "@aether/node/internal/base/pki/tls";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { exit, Failure, refused } from "../terminal/failure.ts";
+import { noteIfSlow } from "../terminal/progress.ts";
+import { commandShell } from "../terminal/shell.ts";
 import type { Api, CallOptions, EntryAnswer } from "./api.ts";
 
 export interface Credentials extends TlsMaterial {
@@ -56,7 +58,7 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
   });
   return {
     call: async <A>(method: Method, path: string, options = {}) => {
-      const answer = await callUntilTaken(client, method, path, options);
+      const answer = await noteSlowAnswer(options, callUntilTaken(client, method, path, options));
       await followingCas;
       if (!answer.ok) throw toFailure(answer.rejection, isFromServer(answer), credentials);
       return answer.body as A;
@@ -83,6 +85,13 @@ type Method = Parameters<Api["call"]>[0];
 const timeoutMsDefault = 10_000;
 const pauseMinMs = 50;
 const pauseMaxMs = 1_000;
+
+/** A log gets the line only for a call that was given time for long work, so that a busy member does not change what a script prints. */
+function noteSlowAnswer<A>({ timeoutMs = timeoutMsDefault }: CallOptions, answer: Promise<A>): Promise<A> {
+  const shell = commandShell.getStore();
+  const isNoted = shell?.errIsTerminal === true || timeoutMs > timeoutMsDefault;
+  return isNoted ? noteIfSlow(shell, "waiting for the cluster's answer", answer) : answer;
+}
 
 /**
  * Repeats a call while its refusal is transient, until its timeout is over. The last try still gets its whole time: cut short, its outcome

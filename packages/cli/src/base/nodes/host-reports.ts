@@ -86,9 +86,8 @@ export const formatNodes = (nodes: readonly string[]): string =>
     : `${nodes.slice(0, namesMax - 1).join(", ")} and ${nodes.length - namesMax + 1} more`;
 
 /** As "21 passed, 1 failed, 2 warnings". */
-export function formatCounts(reports: readonly NodeReport[]): string {
-  const count = (wanted: HostCheck["state"]) =>
-    reports.flatMap(({ checks }) => checks.filter(({ state }) => state === wanted)).length;
+export function formatCounts(reports: readonly NodeReport[], listed = reports.flatMap(({ checks }) => checks)): string {
+  const count = (wanted: HostCheck["state"]) => listed.filter(({ state }) => state === wanted).length;
   const unchecked = reports.filter(({ fault }) => fault !== undefined).length;
   return [
     `${count("passed")} passed`,
@@ -101,12 +100,14 @@ export function formatCounts(reports: readonly NodeReport[]): string {
     .join(", ");
 }
 
-/** The lines with which bootstrap and `agent join` end. */
+/** The lines with which bootstrap and `agent join` end. They count what is listed, so a finding of three nodes is one. */
 export function formatSummary(reports: readonly NodeReport[]): string {
-  const problems = groupChecks(reports, isProblem).map(({ name, nodes, state, found }) => {
+  const findings = groupChecks(reports, isProblem);
+  const problems = findings.map(({ name, nodes, state, found }) => {
     const place = reports.length === 1 ? "" : ` on ${formatNodes(nodes)}`;
     return `  ${printable(`${name}${state === "failed" ? " has failed" : ""}${place}: ${found}`)}\n`;
   });
   const next = problems.length === 0 ? "" : "; for the remedies: aether node check";
-  return `host check: ${formatCounts(reports)}${next}\n${problems.join("")}`;
+  const passed = reports.flatMap(({ checks }) => checks.filter(({ state }) => state === "passed"));
+  return `host check: ${formatCounts(reports, [...passed, ...findings])}${next}\n${problems.join("")}`;
 }

@@ -8,8 +8,9 @@ import type { HostsSettings } from "@aether/core/internal/config/hosts-settings"
 import { toFailure } from "./provider-call.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../terminal/failure.ts";
-import { keepScreen } from "../terminal/progress.ts";
-import type { Shell } from "../terminal/shell.ts";
+import { noteIfSlow } from "../terminal/progress.ts";
+import { keepScreen, whileAsking } from "../terminal/questions.ts";
+import { commandShell, type Shell } from "../terminal/shell.ts";
 import { prepareBundle } from "../bundle/host-bundle.ts";
 
 /** One for this process: each host is logged in to once. */
@@ -36,9 +37,11 @@ export function openHosts(
 
 /** A failure of the provider in `work` becomes the command's. */
 export const onHosts = <A>(work: (signal: AbortSignal) => Promise<A>): Promise<A> =>
-  work(new AbortController().signal).catch((error: unknown) => {
-    throw error instanceof CloudFailure ? toFailure(error.error) : error;
-  });
+  noteIfSlow(commandShell.getStore(), "waiting for the hosts, over ssh", work(new AbortController().signal)).catch(
+    (error: unknown) => {
+      throw error instanceof CloudFailure ? toFailure(error.error) : error;
+    },
+  );
 
 function writeStatusLine(text: string): void {
   keepScreen();
@@ -46,6 +49,7 @@ function writeStatusLine(text: string): void {
 }
 
 const terminal: Terminal = {
+  whileAsking,
   announce: (text) => writeStatusLine(`${text}\n`),
   askHidden: async (question) => {
     const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { commands, groups } from "../../commands.ts";
 import { counted } from "./counted.ts";
 import { renderHelp } from "./help.ts";
-import { follow, noteIfSlow, stepProgress } from "./progress.ts";
+import { follow, stepProgress } from "./progress.ts";
 import { painter } from "./shell.ts";
 import { suggest } from "./suggest.ts";
 import { humanDuration, renderTable } from "./table.ts";
@@ -93,10 +93,7 @@ it("a wait says what it waits for after two seconds, and a shorter one says noth
   vi.advanceTimersByTime(1_500);
   progress.inform("waiting for n3");
   progress.done("all answer");
-  await noteIfSlow(out, "quick work", Promise.resolve());
-  void noteIfSlow(out, "slow work", new Promise(() => undefined));
-  vi.advanceTimersByTime(2_000);
-  expect(out.written.join("")).toBe("[1/1] start … waiting for n2\n[1/1] start … all answer (0.0 s)\nslow work\n");
+  expect(out.written.join("")).toBe("[1/1] start … waiting for n2\n[1/1] start … all answer (0.0 s)\n");
 });
 
 describe("following one thing", () => {

@@ -3,6 +3,7 @@
  * line, begun when the step begins and ended when it ends, so that a log shows where a killed run stood.
  */
 import { stripVTControlCharacters } from "node:util";
+import { questions } from "./questions.ts";
 import { commandShell, type Paint, type Shell } from "./shell.ts";
 import { humanDuration } from "./table.ts";
 
@@ -33,23 +34,58 @@ let reports = 0;
 /** Set while a step runs. A line of its own would spoil the list of steps. */
 let informStep: ((detail: string) => void) | undefined;
 
+/** The progress that was shown last, while it stands. */
+interface Shown {
+  readonly sinceMs: number;
+  readonly isTerminal: boolean;
+  /** Shows that the wait goes on. It gets its length in words. */
+  readonly remind: (waited: string) => void;
+  /** How long it must have stood for the next reminder. */
+  dueMs: number;
+}
+
+let shown: Shown | undefined;
+
+const tickMs = 1_000;
+/** A terminal counts the seconds in place. In a log each reminder is a line, so they come later, and thin out. */
+const logReminderMsMin = 5_000;
+
+function noteShown(isTerminal: boolean, remind: Shown["remind"]): Shown {
+  shown = { sinceMs: performance.now(), isTerminal, remind, dueMs: isTerminal ? silentMsMax : logReminderMsMin };
+  return shown;
+}
+
+function remindIfDue(): void {
+  if (shown === undefined || questions.unanswered > 0) return;
+  const waitedMs = Math.round((performance.now() - shown.sinceMs) / tickMs) * tickMs;
+  if (waitedMs < shown.dueMs) return;
+  shown.dueMs = waitedMs + (shown.isTerminal ? tickMs : Math.max(logReminderMsMin, waitedMs / 4));
+  shown.remind(`${waitedMs / 1_000} s so far`);
+}
+
 /** Steps by name, in order. */
 export function stepProgress(names: readonly string[], out: Out): StepProgress {
   const steps: Drawn[] = names.map((name) => ({ name, state: "waiting", detail: "", startedMs: 0, tookMs: 0 }));
   const view = out.errIsTerminal ? listView(steps, out) : lineView(steps, out);
   let running: Drawn | undefined;
+  let timer: NodeJS.Timeout | undefined;
+  const noteStep = (step: Drawn) =>
+    noteShown(out.errIsTerminal, (waited) => view.reminded(step, `${step.detail} (${waited})`.trim()));
   const end = (state: "done" | "failed", detail: string): void => {
     if (running === undefined) throw new Error("no step is running");
     Object.assign(running, { state, detail, tookMs: out.now() - running.startedMs });
     view.ended(running);
     running = undefined;
     informStep = undefined;
+    shown = undefined;
+    clearInterval(timer);
   };
   const inform = (detail: string): void => {
     reports += 1;
     if (running === undefined || running.detail === detail) return;
     running.detail = detail;
     view.updated(running);
+    noteStep(running);
   };
   return {
     begin: (at) => {
@@ -58,6 +94,8 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
       Object.assign(running, { state: "running", detail: "", startedMs: out.now() });
       view.began(running);
       informStep = inform;
+      noteStep(running);
+      timer = setInterval(remindIfDue, tickMs).unref();
     },
     inform,
     done: (detail) => end("done", detail),
@@ -68,6 +106,7 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
 interface View {
   began(step: Drawn): void;
   updated(step: Drawn): void;
+  reminded(step: Drawn, detail: string): void;
   ended(step: Drawn): void;
 }
 
@@ -84,6 +123,7 @@ function lineView(steps: readonly Drawn[], out: Out): View {
         out.err(`${step.detail}\n${heading(step)}`);
       }, silentMsMax).unref();
     },
+    reminded: (step, detail) => out.err(`${detail}\n${heading(step)}`),
     ended: (step) => {
       clearTimeout(timer);
       timer = undefined;
@@ -93,22 +133,18 @@ function lineView(steps: readonly Drawn[], out: Out): View {
   };
 }
 
-/** How many questions this process has asked the user. A list that was drawn before the last one is no longer just above the cursor. */
-let questions = 0;
-
-/** Call it when a question is asked below the list of steps. The next list is then drawn below the answer, not over it. */
-export const keepScreen = (): void => void (questions += 1);
-
 /** The whole list in place; each change redraws it. */
 function listView(steps: readonly Drawn[], out: Out): View {
   let questionsAtLastDraw = -1;
-  const draw = (): void => {
+  const draw = (drawn: readonly Drawn[]): void => {
     // ESC [ n A moves the cursor up n lines, and ESC [ 2K erases a line.
-    const up = questionsAtLastDraw === questions ? `\u001B[${steps.length}A` : "";
-    questionsAtLastDraw = questions;
-    out.err(up + steps.map((step) => `\u001B[2K${cut(formatStep(step, steps, out.paintErr), step, out.columns)}\n`).join(""));
+    const up = questionsAtLastDraw === questions.asked ? `\u001B[${steps.length}A` : "";
+    questionsAtLastDraw = questions.asked;
+    out.err(up + drawn.map((step) => `\u001B[2K${cut(formatStep(step, drawn, out.paintErr), step, out.columns)}\n`).join(""));
   };
-  return { began: draw, updated: draw, ended: draw };
+  const redraw = (): void => draw(steps);
+  const reminded: View["reminded"] = (step, detail) => draw(steps.with(steps.indexOf(step), { ...step, detail }));
+  return { began: redraw, updated: redraw, reminded, ended: redraw };
 }
 
 function formatStep(step: Drawn, steps: readonly Drawn[], paint: Paint): string {
@@ -142,39 +178,60 @@ export function follow(
   shell: Pick<Shell, "err" | "errIsTerminal" | "columns">,
 ): Follow & { readonly printLine: (line: string) => void } {
   let last = "";
+  let own: Shown | undefined;
+  const show = (text: string): void =>
+    shell.err(shell.errIsTerminal ? `\r\u001B[2K${text.slice(0, shell.columns - 1)}` : `${text}\n`);
+  // The last line of a log may be about a part that has ended, so it is not repeated.
+  const remind = (waited: string): void => show(`${shell.errIsTerminal ? last : "still waiting"} (${waited})`);
   return {
     inform: (text) => {
       reports += 1;
       if (text === last) return;
       last = text;
-      shell.err(shell.errIsTerminal ? `\r\u001B[2K${text.slice(0, shell.columns - 1)}` : `${text}\n`);
+      show(text);
+      own = noteShown(shell.errIsTerminal, remind);
     },
     printLine: (line) => shell.err(shell.errIsTerminal ? `\r\u001B[2K${line}\n${last.slice(0, shell.columns - 1)}` : `${line}\n`),
     end: () => {
+      if (shown === own) shown = undefined;
       if (shell.errIsTerminal && last !== "") shell.err("\r\u001B[2K");
     },
   };
 }
 
-/** Shows the line, and its changes, unless the command shows other progress in the first two seconds. Returns what ends that. */
-export function reportIfSilent(describe: () => string): () => void {
-  const shell = commandShell.getStore();
+/**
+ * For the time of a wait. Once `isSilent` after two seconds, it shows the line and its changes. Whatever progress stands unchanged then
+ * gets reminders. Returns what ends that.
+ */
+function reportWait(shell: Shell | undefined, describe: () => string, isSilent: () => boolean): () => void {
   if (shell === undefined) return () => undefined;
-  const reportsBefore = reports;
   const progress = follow(shell);
   let hasSpoken = false;
-  const timer = setInterval(() => {
-    hasSpoken ||= reports === reportsBefore;
+  const speaking = setInterval(() => {
+    if (questions.unanswered > 0) return;
+    hasSpoken ||= isSilent();
     if (hasSpoken) (informStep ?? progress.inform)(describe());
   }, silentMsMax).unref();
+  const reminding = setInterval(remindIfDue, tickMs).unref();
   return () => {
-    clearInterval(timer);
+    clearInterval(speaking);
+    clearInterval(reminding);
     progress.end();
   };
 }
 
-/** Prints `line` if the work takes long. */
-export function noteIfSlow<A>(shell: Pick<Shell, "err">, line: string, work: Promise<A>): Promise<A> {
-  const timer = setTimeout(() => shell.err(`${line}\n`), silentMsMax);
-  return work.finally(() => clearTimeout(timer));
+/** Shows the line, and its changes, unless the command shows other progress in the first two seconds. Returns what ends that. */
+export function reportIfSilent(describe: () => string): () => void {
+  const reportsBefore = reports;
+  return reportWait(commandShell.getStore(), describe, () => reports === reportsBefore);
+}
+
+/** For one request or program: shows `line` if the work takes long, unless progress that stands says already what it is for. */
+export function noteIfSlow<A>(shell: Shell | undefined, line: string, work: Promise<A>): Promise<A> {
+  const endReports = reportWait(
+    shell,
+    () => line,
+    () => shown === undefined,
+  );
+  return work.finally(endReports);
 }

@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { isatty } from "node:tty";
 import { exit, Failure } from "./failure.ts";
 import { actAsOwner } from "./owner.ts";
+import { whileAsking } from "./questions.ts";
 import { homePath } from "./text-file.ts";
 
 export interface Shell {
@@ -102,7 +103,7 @@ export function processShell(noColor: boolean): Shell {
     paint: painter(wantsColor && outIsTerminal),
     paintErr: painter(wantsColor && errIsTerminal),
     home,
-    ask: (question) => askOn(process.stdin, stderr, question),
+    ask: (question) => whileAsking(askOn(process.stdin, stderr, question)),
   };
 }
 

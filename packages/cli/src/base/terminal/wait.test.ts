@@ -1,13 +1,14 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { follow, stepProgress } from "./progress.ts";
+import { follow, noteIfSlow, stepProgress } from "./progress.ts";
+import { whileAsking } from "./questions.ts";
 import { commandShell, type Shell } from "./shell.ts";
 import { waitFor, type Waiting } from "./wait.ts";
 
-async function printedBy(command: (shell: Shell) => Promise<unknown>): Promise<string> {
+async function printedBy(command: (shell: Shell) => Promise<unknown>, errIsTerminal = false): Promise<string> {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
   let printed = "";
-  const shell = { errIsTerminal: false, err: (text: string) => void (printed += text) } as Shell;
+  const shell = { errIsTerminal, columns: 80, err: (text: string) => void (printed += text) } as Shell;
   await Promise.all([commandShell.run(shell, command, shell), vi.advanceTimersByTimeAsync(60_000)]);
   return printed;
 }
@@ -19,10 +20,18 @@ function waitSeconds(seconds: number, more: Partial<Waiting> = {}) {
   );
 }
 
+const work = (seconds: number) => new Promise((resolve) => void setTimeout(resolve, seconds * 1_000));
+
+function followWait(shell: Shell, seconds: number) {
+  const progress = follow(shell);
+  return waitSeconds(seconds, { inform: progress.inform }).finally(() => progress.end());
+}
+
 it.for([
   [1.5, ""],
-  [9, "waiting until n2 is on duty: it joins\n"],
-] as const)("a wait of %s s says once what it waits for, unless it is short", async ([seconds, line]) => {
+  [4, "waiting until n2 is on duty: it joins\n"],
+  [9, "waiting until n2 is on duty: it joins\nstill waiting (5 s so far)\n"],
+] as const)("a wait of %s s says what it waits for, unless it is short", async ([seconds, line]) => {
   expect(await printedBy(() => waitSeconds(seconds))).toBe(line);
 });
 
@@ -32,14 +41,44 @@ it("a wait speaks also while its first probe hangs", async () => {
 });
 
 it("a wait adds nothing to the progress that its command shows", async () => {
-  expect(await printedBy((shell) => waitSeconds(9, { inform: follow(shell).inform }))).toBe("it joins\n");
+  expect(await printedBy((shell) => followWait(shell, 4))).toBe("it joins\n");
+});
+
+it("progress that does not change gets a line in a log every few seconds, and a count of seconds on a terminal", async () => {
+  expect(await printedBy((shell) => followWait(shell, 12))).toBe(
+    "it joins\nstill waiting (5 s so far)\nstill waiting (10 s so far)\n",
+  );
+  const drawn = await printedBy((shell) => followWait(shell, 3.5), true);
+  expect(drawn.split("\r\u001B[2K")).toEqual(["", "it joins", "it joins (2 s so far)", "it joins (3 s so far)", ""]);
+});
+
+it.for([
+  [1.5, ""],
+  [8, "waiting for alpha\nstill waiting (5 s so far)\n"],
+] as const)("one request of %s s says what it waits for, unless it is short", async ([seconds, printed]) => {
+  expect(await printedBy((shell) => noteIfSlow(shell, "waiting for alpha", work(seconds)))).toBe(printed);
+});
+
+it("a step shows that it goes on during one long piece of work, and keeps its own words", async () => {
+  const printed = await printedBy(async (shell) => {
+    const steps = stepProgress(["install"], { ...shell, now: () => 0 });
+    steps.begin(0);
+    steps.inform("on alpha");
+    await noteIfSlow(shell, "waiting for alpha", work(7));
+    steps.done("n1");
+  });
+  expect(printed).toBe("[1/1] install … on alpha\n[1/1] install … on alpha (5 s so far)\n[1/1] install … n1 (0.0 s)\n");
+});
+
+it("no progress overwrites a question", async () => {
+  expect(await printedBy((shell) => noteIfSlow(shell, "waiting for alpha", whileAsking(work(9))), true)).toBe("");
 });
 
 it("a wait inside a step speaks in the step's line", async () => {
   const printed = await printedBy(async (shell) => {
     const steps = stepProgress(["join"], { ...shell, now: () => 0 });
     steps.begin(0);
-    await waitSeconds(9);
+    await waitSeconds(6);
     steps.done("n2");
   });
   expect(printed).toBe("[1/1] join … waiting until n2 is on duty: it joins\n[1/1] join … n2 (0.0 s)\n");

@@ -9,7 +9,6 @@ import { secretsFolder } from "../../base/home/home.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { keepScreen } from "../../base/terminal/progress.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 
 /** A person may go on without the secrets, as `aether secret reseal` can open them later. */
@@ -29,7 +28,6 @@ export async function requireOldSecret(
     "a generated secret is in ~/.aether/clusters/NAME/secret where the old cluster was made, or where `aether cluster destroy` has said",
     "if the old secret is lost, add --without-secrets, and set each secret again",
   ].join("\n      ");
-  keepScreen();
   const answer = shell.inIsTerminal ? await shell.ask(`${message}. Go on without them? [y/N] `) : "no";
   if (!/^y(es)?$/i.test(answer.trim())) throw new Failure(exit.rejected, message, hint);
 }

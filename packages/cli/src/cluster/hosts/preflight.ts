@@ -1,6 +1,7 @@
 /** Runs the checks of `aether cloud check` on hosts, and refuses on a failed one before any host is changed. */
 import { checkHosts, hostCheckNames, type HostCheck, type WorkloadNeeds } from "@aether/cloud/internal/hosts/checks";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { willBeInstalled } from "@aether/cloud/internal/hosts/verdicts";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
@@ -47,17 +48,17 @@ export async function refuseUnfit(instances: HostInstances, candidates: Candidat
   const warningLines = formatWarnings(warnings);
   for (const line of warningLines) warn(line);
   if (broken.length > 0) throw preflightFailure(broken);
-  await completeHosts(instances, candidates, warnings);
+  await completeHosts(instances, candidates, checks);
   await prepareDataDisks(instances, candidates);
   const told = warnings.length === 0 ? "" : `, ${counted(warningLines.length, "warning")}`;
   return `${counted(hosts.length, "host")}, ${counted(checks.length - warnings.length, "check")} passed${told}`;
 }
 
-async function completeHosts({ options }: HostInstances, candidates: Candidates, warnings: readonly HostCheck[]): Promise<void> {
+async function completeHosts({ options }: HostInstances, candidates: Candidates, checks: readonly HostCheck[]): Promise<void> {
   const { hosts, ignored, warn, report, role = "member", configuration } = candidates;
   const ofFile = wantedPackagesIn(configuration, role);
   const skipsNetwork = ignored.includes("wireguard") || ignored.includes("all");
-  const lacking = warnings.filter(({ check, detail }) => check === "wireguard" && detail.startsWith("not installed"));
+  const lacking = checks.filter(({ check, detail }) => check === "wireguard" && detail.startsWith(willBeInstalled));
   // Private ports alone install nftables only with the standard packages, so that an older file changes no host.
   const otherTools = ofFile.standard && ofFile.network === "nftables" ? "nftables" : "none";
   const installing = hosts.map(async (host) => {

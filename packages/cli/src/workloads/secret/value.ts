@@ -3,6 +3,7 @@ import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/cipher
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { whileAsking } from "../../base/terminal/questions.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { homePath, readBytes } from "../../base/terminal/text-file.ts";
 
@@ -23,10 +24,12 @@ export async function readValue(call: Invocation, shell: Shell): Promise<Buffer>
 }
 
 /** Without echo. Enter ends one line; several that were pasted at once end with Ctrl-D. */
-export async function readUnseen(
+export const readUnseen = (
   shell: Shell,
   prompt = "type the value, then Enter; after several pasted lines, Ctrl-D. It is not shown: ",
-): Promise<Buffer> {
+): Promise<Buffer> => whileAsking(readKeys(shell, prompt));
+
+async function readKeys(shell: Shell, prompt: string): Promise<Buffer> {
   const { stdin } = process;
   stdin.setRawMode(true).setEncoding("utf8");
   shell.err(prompt);
