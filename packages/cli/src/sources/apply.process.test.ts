@@ -62,7 +62,7 @@ describe("a folder of all kinds", { timeout: 400_000 }, () => {
     const plan = JSON.parse(reviewed.stdout) as { revision: string };
     expect(plan).toMatchObject({ differs: true, changes: { length: 6 }, fit: { instances: 2, waiting: [] } });
     expect(await aether(`apply ${live} --owner ci --revision ${plan.revision}`)).toMatch(
-      /^applied 6 changes .*\nweb is running[^]*shop.1 is complete/m,
+      /^applied 6 changes .*\nweb is running[^]*release 1 of shop is complete/m,
     );
     expect(await aether(`diff ${live} --owner ci --prune`)).toBe("no changes in 6 objects\n");
   });

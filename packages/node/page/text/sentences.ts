@@ -4,6 +4,7 @@
  */
 import type { Tone } from "./tones.ts";
 import { cut, sentenceCase, valueText } from "./words.ts";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export interface LogEvent {
   readonly type: string;
@@ -166,6 +167,7 @@ export function describeEvent(event: LogEvent): Sentence {
   const tone = typeof phrase === "string" ? "idle" : phrase[1];
   if (noun === "" && nameless.test(type)) return { before, name: "", after, thing: null, tone };
   const subject: string = (type === "LeaderElected" ? event["node"] : null) ?? id;
+  if (noun === "deployment") return { before: "", name: sentenceCase(releaseTitle(id)), after, thing: `${noun}/${id}`, tone };
   // A placement is named as its instance, without its random end. A digest is cut to 12 digits.
   const name = noun === "placement" ? subject.replace(/\.\w{8}$/, "") : subject.replace(/^(sha256:\w{12})\w+$/, "$1");
   return { before, name, after, thing: `${noun}/${subject}`, tone };

@@ -34,7 +34,7 @@ it("a release that was rolled back, by itself or by hand, is held until its file
 
   commit("faulty", 2, "1");
   await site.pass(120_000);
-  expect(shown()).toMatchObject({ state: "failed", reason: expect.stringContaining("web.2 was rolled back: ") });
+  expect(shown()).toMatchObject({ state: "failed", reason: expect.stringContaining("release 2 of web was rolled back: ") });
   await correctOtherDrift("faulty", 2, "1");
   expect([site.running(), shown().drifted]).toEqual([expect.stringMatching(/^web-r1 ×\d$/), 0]);
 
@@ -42,7 +42,9 @@ it("a release that was rolled back, by itself or by hand, is held until its file
     commit(subject, 2, "1", false);
     await site.pass(5_000);
     expect(shown()).toMatchObject({ state: "failed", applied: { commit: { subject }, plan: { count: 0 } } });
-    expect(shown().held).toEqual([{ object: "application/shop", reason: expect.stringContaining("web.2 was rolled back") }]);
+    expect(shown().held).toEqual([
+      { object: "application/shop", reason: expect.stringContaining("release 2 of web was rolled back") },
+    ]);
   }
 
   commit("mended", 3);

@@ -7,6 +7,7 @@ import type { RestorePlan } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export interface ShownField {
   readonly field: string;
@@ -75,7 +76,7 @@ function formatWarnings(plan: ShownPlan, paint: Paint): readonly string[] {
   const lists = [
     (plan.goesOn ?? []).map(({ what }) => printable(what)),
     deployments.flatMap(({ service, rolledBack, returnsTo }) => [
-      ...(rolledBack === null ? [] : [`deployment ${rolledBack} is rolled back`]),
+      ...(rolledBack === null ? [] : [`${releaseTitle(rolledBack)} is rolled back`]),
       ...(returnsTo === null ? [] : [`service ${service} returns to ${printable(returnsTo)} by a deployment`]),
     ]),
     disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),

@@ -199,7 +199,7 @@ it.skipIf(!hasRegistry())(
     await expect.poll(readStatus, { timeout: 90_000, interval: 1_000 }).toMatch(/"(?:applied|refused|waiting)": ?\{/);
     expect(await readStatus()).toMatch(/"applied": ?\{/);
     await aether(0, "diff", file, "--owner", "git:blog");
-    expect.soft((await aether(0, "app", "history")).match(/posts\.\d/g)).not.toContain("posts.3");
+    expect.soft((await aether(0, "app", "history")).match(/(?<=posts +)\d+/g)).not.toContain("3");
 
     expect.soft(await aether(0, "workload", "show", "posts")).toContain("/blog:latest@sha256:");
     // The registries of the other tests are gone, which fails the command after its list.
@@ -217,7 +217,7 @@ it("a service that runs once completes its release, and the service that waits f
   const worker = service("worker", 'command = ["sleep", "600"]\nuses = ["init"]');
   const folder = projectWith({ "blueprint.toml": `name = "once"\n${init}${worker}` });
   await aether(0, "cluster", "scale", "--agents", "1", "--yes");
-  expect(await aether(0, "deploy", join(folder, "blueprint.toml"), "--wait")).toContain("worker.1 is complete");
+  expect(await aether(0, "deploy", join(folder, "blueprint.toml"), "--wait")).toContain("release 1 of worker is complete");
 });
 
 it("Ctrl-C while an image is saved leaves no archive behind", { timeout: 200_000 }, async () => {

@@ -89,7 +89,7 @@ describe("three instances with volumes", { timeout: 200_000 }, () => {
     expect(oneLine(status)).toMatch(/db\.0 runs release 3.*db\.1 still has release 1.*db\.2 still has release 1/);
     expect(readStarts()).toMatch(/ one two$/);
     const promoted = await operator.succeed("app", "promote", "db.3");
-    expect(promoted.stdout).toContain("db.3 is complete");
+    expect(promoted.stdout).toContain("release 3 of db is complete");
     expect(readStarts()).toMatch(/ one two two two$/);
   });
 

@@ -59,7 +59,7 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   const [, first] = /commit (\w+)/.exec(await says("aether backup create")) ?? [];
   await build("1.1.0");
   await typed("aether deploy target/blueprint.toml --strategy canary");
-  expect(await says(`aether backup restore ${first} --dry-run`)).toContain("! deployment my-service.2 is rolled back");
+  expect(await says(`aether backup restore ${first} --dry-run`)).toContain("! release 2 of my-service is rolled back");
   expect(await says("aether app status")).toMatch(/is observing 5%/);
   expect([await served("stable"), await served("candidate")]).toEqual(["1.0.0", "1.1.0"]);
   expect(await says("aether logs my-service 2>&1")).toMatch(/my-service-r1.*my-service-r2/);

@@ -54,7 +54,10 @@ async function deploy(deployment: object, service: object, outages: readonly obj
 }
 
 it("a release that serves ends with its address", async () => {
-  expect(await deploy(completed, running)).toEqual({ code: exit.done, stdout: "web.4 is complete\nhttp://notes.example.com/\n" });
+  expect(await deploy(completed, running)).toEqual({
+    code: exit.done,
+    stdout: "release 4 of web is complete\nhttp://notes.example.com/\n",
+  });
 });
 
 it("a release that fails its visitors ends without its address, and with the way back", async () => {
@@ -62,14 +65,16 @@ it("a release that fails its visitors ends without its address, and with the way
     code: exit.notReady,
     message: "it is deployed, but notes/web fails",
     hint: "see: aether why notes/web; to go back: aether app rollback notes/web",
-    stdout: "web.4 is complete\n",
+    stdout: "release 4 of web is complete\n",
   });
 });
 
 it("a rollback says that the earlier release serves again, but only if it does", async () => {
   const rolledBack = { ...completed, state: "rolled-back" };
   expect(await deploy(rolledBack, running)).toMatchObject({
-    message: "web.4 was rolled back\nrelease 2 of notes/web serves again",
+    message: "release 4 of web was rolled back\nrelease 2 of notes/web serves again",
   });
-  expect(await deploy(rolledBack, { ...running, state: "degraded" })).toMatchObject({ message: "web.4 was rolled back" });
+  expect(await deploy(rolledBack, { ...running, state: "degraded" })).toMatchObject({
+    message: "release 4 of web was rolled back",
+  });
 });

@@ -17,6 +17,7 @@ import { readDeployment, readService } from "./targets.ts";
 import { instanceLine, nextText, rollbackCommand, stateLine, stuckText } from "./text.ts";
 import { formatUnfitNodes, giveUpIfUnrunnable } from "./unrunnable.ts";
 import { publishedPortLines } from "./published-ports.ts";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export interface Following {
   readonly connection: Connection;
@@ -77,7 +78,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
   // Without --timeout this waits for ever, because a deployment has deadlines of its own.
   return await followUntil(
     following,
-    `${ids.join(", ")} has ended`,
+    `${ids.map(releaseTitle).join(", ")} has ended`,
     "it goes on; see: aether app status",
     Infinity,
     async (tell) => {

@@ -4,17 +4,17 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable } from "../../base/terminal/table.ts";
-import { nameInApplication } from "@aether/core/internal/workloads/names/words";
+import { nameInApplication, releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 const whenText = ({ schedule, before }: Pick<JobShown, "schedule" | "before">): string =>
   schedule === null ? `before ${before.join(", ")}` : printable(schedule);
 
 export function jobPlanLine(job: JobPlanned, is: string): string {
-  const ids = job.deployments.join(", ");
-  const together = ids === "" ? "" : ` with ${ids}`;
+  const releases = job.deployments.map(releaseTitle).join(", ");
+  const together = releases === "" ? "" : ` with ${releases}`;
   const when = job.schedule === null ? `before the next release of ${job.before.join(" or ")}` : `at ${whenText(job)}`;
   const texts = {
-    run: `${is} run before ${ids}`,
+    run: `${is} run before ${releases}`,
     add: `${is} added${together}; it runs ${when}`,
     update: `${is} updated${together}; it runs ${when}`,
     remove: `${is} removed${together}; its volumes stay`,
@@ -31,7 +31,7 @@ export function jobsTable(services: readonly ServiceShown[], { paint, columns }:
   const stateText = ({ state, overdueSince, changesWith, schedule }: JobShown): string => {
     if (overdueSince !== null) return paint("red", "overdue");
     if (state !== "stopped") return state === "failed" ? paint("red", state) : state;
-    if (changesWith.length > 0) return `waits for ${changesWith.join(", ")}`;
+    if (changesWith.length > 0) return `waits for ${changesWith.map(releaseTitle).join(", ")}`;
     return schedule === null ? "idle" : state;
   };
   const table = renderTable<(typeof rows)[number]>(

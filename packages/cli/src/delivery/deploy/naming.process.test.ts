@@ -27,7 +27,7 @@ describe("two applications that have a db", { timeout: 120_000 }, () => {
     await today(`cluster bootstrap --config ${operator.file}`);
     await deploy(blueprint("shop", 'name = "shop"'));
     expect(await startsOf("db")).toBe("shop\n");
-    expect(await deploy(blueprint("blog", 'name = "blog"'))).toContain("blog/db.1 is complete");
+    expect(await deploy(blueprint("blog", 'name = "blog"'))).toContain("release 1 of blog/db is complete");
 
     for (const line of ["logs db", "app remove DB --yes", "volume remove db.0.data --yes", "cluster history app-service/db"])
       expect(await today(line, exit.usage)).toMatch(/is ambiguous: it can mean blog\/db\S*, shop\/db/);
@@ -55,7 +55,7 @@ describe("two applications that have a db", { timeout: 120_000 }, () => {
     expect(await deploy(blueprint("shop", 'name = "shop"'), exit.rejected)).toContain("shop/db has been renamed to store/main");
 
     expect([await startsOf("main"), await startsOf("postgres")]).toEqual(["shop\n", "blog\n"]);
-    expect(await today("app history store")).toMatch(/store\/main\.1 .*completed/);
+    expect(await today("app history store")).toMatch(/store\/main +1 .*completed/);
     expect(await today("cluster history app-service/store/main")).toMatch(/ServiceDeclared[^]*ServiceRenamed/);
   });
 

@@ -70,5 +70,9 @@ function releasedLast(services: readonly ServiceShown[]): readonly ServiceShown[
   if (undone === undefined || undone.previous === null) return newest;
   const { name, fullName = name, release, previous, deployment } = undone;
   const hint = `to go further back: aether app rollback ${fullName} --to ${previous}`;
-  throw new Failure(exit.rejected, `${deployment?.id} was rolled back already, and ${name} runs release ${release}`, hint);
+  throw new Failure(
+    exit.rejected,
+    `release ${deployment?.release} was rolled back already, and ${name} runs release ${release}`,
+    hint,
+  );
 }

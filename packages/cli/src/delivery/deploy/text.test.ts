@@ -22,7 +22,7 @@ it("a plan names changed fields in words, and no strategy of one step", () => {
   const rollout = { ...rolloutOf(), strategy: "immediate", holdMs: 0 } as const;
   const web = { name: "web", action: "release", deployment: "web.2", changes, total: 1, totalBefore: 1, rollout } as const;
   expect(planLines({ services: [web], replaced: [], missing: [], warnings: [] }, true)).toEqual([
-    "web would be released as web.2, with 1 instance; changed: memory limit, working dir, image, DB_PASS",
+    "web would be deployed as release 2, with 1 instance; changed: memory limit, working dir, image, DB_PASS",
   ]);
 });
 
@@ -44,13 +44,15 @@ it("scaling counts two releases apart", () => {
 it("a release that does not start says when it is rolled back, and how to do that now", () => {
   const stuck = { id: "web.2", service: "web", rollsBackAt: 600_000 };
   expect(stuckText(stuck as unknown as DeploymentShown)).toMatch(
-    /web.2 is rolled back by 00:10:00 UTC; .*now: aether app rollback web$/,
+    /release 2 of web is rolled back by 00:10:00 UTC; .*now: aether app rollback web$/,
   );
 });
 
 it("a suspension with a deadline says when it is rolled back", () => {
   const suspended = { id: "web.2", service: "web", rollsBackAt: 600_000, isSuspended: true };
-  expect(stuckText(suspended as unknown as DeploymentShown)).toBe("unless you promote it, web.2 is rolled back at 00:10:00 UTC");
+  expect(stuckText(suspended as unknown as DeploymentShown)).toBe(
+    "unless you promote it, release 2 of web is rolled back at 00:10:00 UTC",
+  );
 });
 
 const at = (id: string, state: string) => ({ id, state, steps: [{}], reason: "", from: null }) as unknown as DeploymentShown;
@@ -84,13 +86,15 @@ it("progress tells each change of a service once, and a terminal the one that is
   const log = new Array<string>();
   const tell = (line: string) => void log.push(line);
   for (const state of ["preparing", "completed"]) tell(next([at("api.1", state), at("web.1", "queued")], tell));
-  expect(log).toEqual(["api.1 is preparing", "web.1 is queued", "api.1 is complete"]);
-  expect(progressLines(true)([at("api.1", "completed"), at("web.1", "queued")], tell)).toBe("web.1 is queued (1 of 2 done)");
+  expect(log).toEqual(["release 1 of api is preparing", "release 1 of web is queued", "release 1 of api is complete"]);
+  expect(progressLines(true)([at("api.1", "completed"), at("web.1", "queued")], tell)).toBe(
+    "release 1 of web is queued (1 of 2 done)",
+  );
 });
 
 it("a failed release is told before those that it took along", () => {
   const all = [
-    { id: "db.1", reason: takenAlongBy("web.1") },
+    { id: "db.1", reason: takenAlongBy("release 1 of web") },
     { id: "web.1", reason: "web-r1.0 crashed twice" },
   ];
   expect(causesFirst(all).map(({ id }) => id)).toEqual(["web.1", "db.1"]);
@@ -99,7 +103,9 @@ it("a failed release is told before those that it took along", () => {
 it("progress says what a shift and a hold wait for", () => {
   const next = progressLines(true);
   expect(next([at("web.1", "shifting")], () => undefined)).toMatch(/: it waits for the entrances$/);
-  expect(next([{ ...at("web.1", "holding"), since: 1_000, until: 6_000 }], () => undefined)).toBe("web.1 has 100%, for 5.0 s");
+  expect(next([{ ...at("web.1", "holding"), since: 1_000, until: 6_000 }], () => undefined)).toBe(
+    "release 1 of web has 100%, for 5.0 s",
+  );
 });
 
 it("a suspension names the remedy for a visitor who suspends each release", () => {

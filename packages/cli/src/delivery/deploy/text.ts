@@ -22,7 +22,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable } from "../../base/terminal/table.ts";
-import { ownerName, nameInApplication, shownName, splitEnding } from "@aether/core/internal/workloads/names/words";
+import { nameInApplication, ownerName, releaseTitle, shownName, splitEnding } from "@aether/core/internal/workloads/names/words";
 
 type ServicePlan = DeployPlan["services"][number];
 
@@ -48,7 +48,7 @@ export function planLines({ services, replaced, renamed = [], jobs = [] }: Deplo
   const verb = isDry ? "would be" : "is";
   return [
     ...renamed.map(({ from, to }) => `${from} ${verb} renamed to ${to}`),
-    ...replaced.map((id) => `${id} ${verb} rolled back`),
+    ...replaced.map((id) => `${releaseTitle(id)} ${verb} rolled back`),
     ...services.map((service) => servicePlanText(service, verb)),
     ...jobs.map((job) => jobPlanLine(job, verb)),
   ];
@@ -58,7 +58,7 @@ export function planLines({ services, replaced, renamed = [], jobs = [] }: Deplo
 function servicePlanText(service: ServicePlan, verb: string): string {
   const { action, changes, rollout } = service;
   const name = nameInApplication(service);
-  const deployment = `${shownName(service.name, service.fullName)}${splitEnding(service.deployment ?? "").ending}`;
+  const release = `release ${splitEnding(service.deployment ?? "").ending.slice(1)}`;
   const size = instancesText(service);
   const changed = changes.length === 0 ? "" : `; changed: ${changes.map(fieldText).join(", ")}`;
   switch (action) {
@@ -70,10 +70,10 @@ function servicePlanText(service: ServicePlan, verb: string): string {
       return `${name} ${verb} updated without a new release${because}; it has ${size}${changed}`;
     }
     case "under-way":
-      return `${name} is being released already, as ${deployment}`;
+      return `${release} of ${name} is under way already`;
     case "release": {
       const hold = rollout.holdMs === 0 ? "" : `, then a hold of ${timeText(rollout.holdMs)}`;
-      const released = `${name} ${verb} released as ${deployment}, with ${size}${changed}`;
+      const released = `${name} ${verb} deployed as ${release}, with ${size}${changed}`;
       if (rollout.strategy === "immediate" && hold === "") return released;
       return `${released}\n  ${rollout.strategy}: ${stepsText(rollout.steps)}${hold}`;
     }
@@ -104,11 +104,14 @@ function observationText(observeMs: number | null): string {
 
 // A deployment's state
 
-/** "web.3 is complete", or "shop/web.3 is complete" where the id is not what people wrote. */
-export const stateLine = (deployment: DeploymentSummary): string =>
-  `${shownName(deployment.id, deployment.fullName)} ${stateText(deployment)}`;
+/** "release 3 of web", or "release 3 of shop/web" where the id is not what people wrote. */
+export const titleOf = ({ id, fullName }: Pick<DeploymentSummary, "id" | "fullName">): string =>
+  releaseTitle(shownName(id, fullName));
 
-/** The words that follow a deployment's id, such as "is observing 5% (step 1 of 4)". `split` is the candidate's share of requests. */
+/** "release 3 of web is complete". */
+export const stateLine = (deployment: DeploymentSummary): string => `${titleOf(deployment)} ${stateText(deployment)}`;
+
+/** The words that follow a deployment's title, such as "is observing 5% (step 1 of 4)". `split` is the candidate's share of requests. */
 export function stateText(deployment: DeploymentSummary): string {
   const { state, split, step, steps, reason, waitsFor, from } = deployment;
   const whichStep = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
@@ -187,12 +190,13 @@ export function rollbackCommand(all: readonly DeploymentSummary[]): string | und
 }
 
 /** When a deployment that is suspended, or whose instances do not start, will be rolled back. Undefined if it has no such deadline. */
-export function stuckText({ id, fullName, service, rollsBackAt, isSuspended }: DeploymentShown): string | undefined {
+export function stuckText(deployment: DeploymentShown): string | undefined {
+  const { service, rollsBackAt, isSuspended } = deployment;
   if (rollsBackAt === null) return undefined;
   const timeOfDay = momentText(rollsBackAt).slice("YYYY-MM-DD ".length);
-  if (isSuspended) return `unless you promote it, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC`;
-  const rollback = `aether app rollback ${ownerName(service, { fullName })}`;
-  return `unless its instances start, ${shownName(id, fullName)} is rolled back by ${timeOfDay} UTC; to do that now: ${rollback}`;
+  if (isSuspended) return `unless you promote it, ${titleOf(deployment)} is rolled back at ${timeOfDay} UTC`;
+  const rollback = `aether app rollback ${ownerName(service, deployment)}`;
+  return `unless its instances start, ${titleOf(deployment)} is rolled back by ${timeOfDay} UTC; to do that now: ${rollback}`;
 }
 
 /** During a deployment the instances of both releases add up to more than the total, so each release is counted by itself. */

@@ -12,6 +12,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { parsePools } from "@aether/core/internal/config/pool-settings";
+import { titleOf } from "./text.ts";
 
 interface Deploying {
   readonly connection: Connection;
@@ -67,10 +68,8 @@ function remedyFor(reason: string): string | undefined {
 }
 
 /** Rolls it back, so that the corrected blueprint does not queue behind it, and throws. Returns if some node may still take it. */
-export async function giveUpIfUnrunnable(
-  { connection: { api }, call }: Deploying,
-  { id, workload, state }: DeploymentShown,
-): Promise<void> {
+export async function giveUpIfUnrunnable({ connection: { api }, call }: Deploying, deployment: DeploymentShown): Promise<void> {
+  const { id, workload, state } = deployment;
   // Only `aether deploy`, whose path has one word, gives up. The commands under `aether app` keep following.
   if (state !== "preparing" || call.command.path.length > 1 || waitsOnPurpose(call)) return;
   const shown = await orNull(readWorkload(api, workload));
@@ -83,7 +82,10 @@ export async function giveUpIfUnrunnable(
   const hints = await Promise.all(reasons.map(async ({ reason }) => remedyFor(reason) ?? (await oversized(api, reason, shown))));
   if (hints.includes(undefined)) return;
   await clientOf(api).deployments.rollback(id, once({ body: { reason: "no node can run it" } }));
-  const lines = [`${id} is rolled back: no node can run it`, ...reasons.map(({ text }) => `  ${printable(text)}`)];
+  const lines = [
+    `${titleOf(deployment)} is rolled back: no node can run it`,
+    ...reasons.map(({ text }) => `  ${printable(text)}`),
+  ];
   throw new Failure(exit.failed, lines.join("\n"), [...new Set(hints)].join("; "));
 }
 

@@ -81,7 +81,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
   it("leaves the verdict on a stopped application's release to the start, and leads to the log of what has failed", async () => {
     await desk.aether("app stop shop");
     const deployed = await desk.aether(`deploy ${shop({ db: "echo the second database; exit 1" })} --wait`);
-    expect(deployed).toMatch(/db\.2 is not tried yet.*\n.*aether app start shop$/m);
+    expect(deployed).toMatch(/release 2 of db is not tried yet.*\n.*aether app start shop$/m);
     await tab.sees("Release 2 of db is not tried yet");
     await tab.sees(/db\.2.*not tried yet/, tab.region("Releases"));
     expect(await tab.page.locator("main").innerText()).not.toContain("has succeeded");

@@ -55,7 +55,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.sees(`${leader} leads`, tab.page.getByRole("list", { name: "Members" }));
     expect(tab.page.url()).not.toContain("code=");
     await typed(`sed -i 's/"1"/"2"/' blueprint.toml && aether deploy blueprint.toml --strategy canary`);
-    await tab.sees("Deployment web.2 is observing", tab.region("Newest events"));
+    await tab.sees("Release 2 of web is observing", tab.region("Newest events"));
     await tab.sees("web.2", tab.region("Running operations"));
     await tab.picture("overview", 760);
   });

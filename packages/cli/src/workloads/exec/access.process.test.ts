@@ -182,7 +182,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
       '[[jobs]]\nname = "migrate"\nbefore = ["api"]\ncommand = "echo waits for a lock; exec sleep 100"\ncpu = 0.1\ntimeout = "1s"';
     writeFileSync(join(cwd, "shop.toml"), service + job);
     await expect(sh("aether deploy shop.toml")).rejects.toThrow(
-      /is run before api\.1.*cancelled: job migrate has failed: migrate\.0: it ran into its timeout of 1 s\n {2}\| waits for a lock/s,
+      /is run before release 1 of api.*cancelled: job migrate has failed: migrate\.0: it ran into its timeout of 1 s\n {2}\| waits for a lock/s,
     );
     expect(await sh("aether app list")).toMatch(/shop +migrate +failed +before api/);
   });

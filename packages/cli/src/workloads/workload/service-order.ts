@@ -3,7 +3,7 @@ import type { OrderKind } from "@aether/core/internal/delivery/application/event
 import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isTakenAlong } from "@aether/core/internal/delivery/deployment/joint-rollback";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
-import { shownName } from "@aether/core/internal/workloads/names/words";
+import { releaseTitle, shownName } from "@aether/core/internal/workloads/names/words";
 import { clientOf, once } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -50,7 +50,7 @@ export async function orderServices(ordering: Ordering, kind: OrderKind, target:
   if (cause !== undefined)
     throw new Failure(
       exit.failed,
-      `${cause.fullName ?? cause.id} has failed its first start, and was rolled back: ${printable(cause.reason)}`,
+      `${releaseTitle(cause.fullName ?? cause.id)} has failed its first start, and was rolled back: ${printable(cause.reason)}`,
       `see: aether app deployment show ${cause.fullName ?? cause.id}`,
     );
   const unwell =

@@ -69,6 +69,7 @@ import { countWanted, perNodeChangeRefusal } from "./per-node.ts";
 import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
 import { unlessOnlyVolumesAreRequired } from "../../workloads/spec/required-volumes.ts";
 import { BlueprintWording } from "./blueprint-wording.ts";
+import { titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -220,7 +221,7 @@ function compareBlueprint(
   const obstacle = underWay.find(({ id }) => !replaceable.includes(id));
   if (command.replace !== true && obstacle !== undefined) {
     const hint = "wait for it, or add --replace to roll it back and deploy this instead";
-    return reject("conflict", `${obstacle.id} is still ${obstacle.row.state}`, hint);
+    return reject("conflict", `${titleOfDeployment(world, obstacle.id)} is still ${obstacle.row.state}`, hint);
   }
   // All deployments under way will be rolled back, so the services are planned again as if there were none.
   // That would also take back the values that are staged for them, unless a new release takes those over.

@@ -10,6 +10,7 @@ import { listNeededServices } from "../../workloads/spec/bindings.ts";
 import type { Staged } from "../../workloads/workload/events.ts";
 import { hasBegun, holdsBack, isBusy, isTakenBack, jobsOf, activateStagedJob } from "./jobs.ts";
 import { services, type Service } from "./state.ts";
+import { titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 export type JobGate =
   | { readonly failure: string }
@@ -35,7 +36,10 @@ export function findJobGate(world: World, service: Service, deployment: Deployme
   const gate =
     job &&
     (job.row.staged === undefined ? runGate(world, job, deployment, now) : startGate(world, job, job.row.staged, siblings));
-  const failure = takenAlongReason(siblings.filter(({ row }) => isTakenBack(row.state)));
+  const failure = takenAlongReason(
+    world,
+    siblings.filter(({ row }) => isTakenBack(row.state)),
+  );
   return failure === undefined || (gate !== undefined && "failure" in gate) ? gate : { failure };
 }
 
@@ -56,7 +60,7 @@ function startGate(world: World, job: Workload, staged: Staged, siblings: readon
   });
   return awaited === undefined
     ? { waitsFor: `job ${job.id}`, events: activateStagedJob(job, staged) }
-    : { waitsFor: `${awaited.id}, which job ${job.id} uses` };
+    : { waitsFor: `${titleOfDeployment(world, awaited.id)}, which job ${job.id} uses` };
 }
 
 function runGate(world: World, job: Workload, { row: { rollout } }: Deployment, now: number): JobGate {

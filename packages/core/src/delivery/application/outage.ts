@@ -28,7 +28,7 @@ import { routings } from "../routing/state.ts";
 import type { Finding } from "../../kernel/condition.ts";
 import { listNeeded } from "../../scheduling/workload/trace.ts";
 import { describeMissingData, volumeUnavailable } from "../../storage/backup/unavailable.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, titleOfDeployment } from "../../workloads/names/resolve.ts";
 import { findClosedRoute, findMissingEntrance, routeClosed, routesUnserved } from "../routing/conditions.ts";
 
 interface Cause {
@@ -113,11 +113,11 @@ function checkStops(world: World, service: Service, deployment: Deployment): Cau
   const stop = deployment.row.state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
   if (stop?.needsPerson !== true) return undefined;
   const command = `aether app status ${nameOfWorkload(world, deployment.id)}`;
-  return { why: `deployment ${deployment.id} waits for ${stop.waitsFor}`, outlook: "lasting", command };
+  return { why: `${titleOfDeployment(world, deployment.id)} waits for ${stop.waitsFor}`, outlook: "lasting", command };
 }
 
 const describeReturn = (world: World, { id, row }: Deployment): Cause => ({
-  why: `deployment ${id} is ${row.state}`,
+  why: `${titleOfDeployment(world, id)} is ${row.state}`,
   outlook: row.waiting === null ? "starting" : "lasting",
   command: `aether app status ${nameOfWorkload(world, id)}`,
 });

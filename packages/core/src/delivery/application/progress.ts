@@ -82,7 +82,7 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
   const callOff = (why: string): Next => [advance(deployment, "rollback-requested", "rolling-back", { reason: why })];
   if (service.row.removing) return callOff("the service is being removed");
   if (service.row.restored !== null) return callOff("a backup was restored");
-  const siblingReason = takenAlongReason(failedSiblings);
+  const siblingReason = takenAlongReason(world, failedSiblings);
   if (siblingReason !== undefined) return callOff(siblingReason);
   const outage =
     sides.stable === undefined

@@ -21,7 +21,7 @@ import { revertProjectValues, withValuesOf } from "./project-values.ts";
 import { hasSize, resizeForRollback } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 export function noService(world: World, caller: Identity, name: string): Rejection {
   const isPlain = visibleWorkload(world, caller, name) !== undefined;
@@ -64,7 +64,7 @@ export const serviceRules = [
       if (open !== undefined)
         return reject(
           "conflict",
-          `${open.id} is ${open.row.state}`,
+          `${titleOfDeployment(world, open.id)} is ${open.row.state}`,
           `to take that back: aether deploy rollback ${nameOfWorkload(world, open.id)}`,
         );
       const earlier = earlierRelease(world, { id, row }, to);

@@ -8,7 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import { percentText } from "../release/rollout.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, titleOfDeployment } from "../../workloads/names/resolve.ts";
 import { promoteCandidate } from "./progress.ts";
 import { visibleService } from "./state.ts";
 
@@ -27,9 +27,13 @@ export const steeringRules = [
       if (!allows(row.state, "promoted") || (!isBeforeStep && isLastStep(row))) return illegal(world, deployment, "promoted");
       const { verdict, why } = row.stage?.judged ?? {};
       if (verdict === "worse" && !force)
-        return reject("conflict", `${id} is worse than the release before: ${why}`, "add --force to promote it all the same");
+        return reject(
+          "conflict",
+          `${titleOfDeployment(world, id)} is worse than the release before: ${why}`,
+          "add --force to promote it all the same",
+        );
       if (isSuspended(row) && !force)
-        return reject("conflict", `${id} is ${row.reason}`, "add --force to promote it all the same");
+        return reject("conflict", `${titleOfDeployment(world, id)} is ${row.reason}`, "add --force to promote it all the same");
       const nextStep = isBeforeStep ? row.step : row.step + 1;
       const step = full ? row.rollout.steps.length - 1 : nextStep;
       return { events: [advance(deployment, "promoted", "preparing", { step, reason: noted("promoted", reason) })] };
@@ -51,7 +55,7 @@ export const steeringRules = [
       if (row.waiting.for === "gate")
         return reject(
           "illegal_transition",
-          `${id} waits at a gate`,
+          `${titleOfDeployment(world, id)} waits at a gate`,
           `to open it: aether app promote ${nameOfWorkload(world, id)}`,
         );
       return { events: [advance(deployment, "resume-requested", row.waiting.in, { reason: noted("resumed", reason) })] };
@@ -74,10 +78,18 @@ export const steeringRules = [
         };
       const name = nameOfWorkload(world, id);
       if (isSuspended(row))
-        return reject("conflict", `${id} is ${row.reason}`, `to go on all the same: aether app promote ${name} --force`);
+        return reject(
+          "conflict",
+          `${titleOfDeployment(world, id)} is ${row.reason}`,
+          `to go on all the same: aether app promote ${name} --force`,
+        );
       if (!allows(row.state, "promoted")) return illegal(world, deployment, "completed");
       const hint = `first give it all requests: aether app promote ${name} --full`;
-      return reject("illegal_transition", `${id} has only ${percentText(row.confirmed ?? 0)} of the traffic`, hint);
+      return reject(
+        "illegal_transition",
+        `${titleOfDeployment(world, id)} has only ${percentText(row.confirmed ?? 0)} of the traffic`,
+        hint,
+      );
     }),
   ),
 ];
@@ -95,18 +107,22 @@ function pauseRefusal(world: World, { id, row }: Deployment): Rejection | undefi
   const { waiting, rollout } = row;
   const name = nameOfWorkload(world, id);
   if (isSuspended(row))
-    return reject("illegal_transition", `${id} is suspended, and cannot be paused`, `to go back: aether deploy rollback ${name}`);
+    return reject(
+      "illegal_transition",
+      `${titleOfDeployment(world, id)} is suspended, and cannot be paused`,
+      `to go back: aether deploy rollback ${name}`,
+    );
   if (waiting?.for === "proxy-behind")
     return reject(
       "illegal_transition",
-      `${id} waits for an entrance, and goes on when that confirms`,
+      `${titleOfDeployment(world, id)} waits for an entrance, and goes on when that confirms`,
       "pause it then; see: aether ingress route list",
     );
   if (waiting?.for !== "gate" || rollout.gateMs === null) return undefined;
   const hint = `to go on: aether app promote ${name}; to go back: aether deploy rollback ${name}`;
   return reject(
     "illegal_transition",
-    `${id} waits at a gate, and a pause cannot stop its gate_timeout of ${rollout.gateMs / 1_000} s`,
+    `${titleOfDeployment(world, id)} waits at a gate, and a pause cannot stop its gate_timeout of ${rollout.gateMs / 1_000} s`,
     hint,
   );
 }
@@ -122,7 +138,11 @@ function illegal(world: World, { id, row }: Deployment, done: string): Rejection
     completed: back,
   };
   const usual = isFinal(row.state) ? "to try again: aether deploy FILE" : `follow it: aether app status ${name} --watch`;
-  return reject("illegal_transition", `${id} is ${row.state}, and cannot be ${done}`, hints[phaseOf(row)] ?? usual);
+  return reject(
+    "illegal_transition",
+    `${titleOfDeployment(world, id)} is ${row.state}, and cannot be ${done}`,
+    hints[phaseOf(row)] ?? usual,
+  );
 }
 
 function withDeployment<C extends Command>(rule: (world: World, deployment: Deployment, command: C) => Decision): Decide<C> {

@@ -19,6 +19,7 @@ import { withService } from "./service-rules.ts";
 import { computeSides, countUnstopped } from "./sides.ts";
 import { endsUpStopped, services, type Service } from "./state.ts";
 import { beginOrder, findDeploymentBeforeStart, findForwardDeployment, findQueuedDeployment, usedIdsOf } from "./stops.ts";
+import { titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 export const stopRules = [
   commands.StopApplication.decidedBy((world, { id }, context) => orderApplication(world, context, id, "stop")),
@@ -120,7 +121,7 @@ export function deploymentRefusal(world: World, service: Service, scope: "alone"
   const name = fullNameOf(world, id.slice(0, id.indexOf("."))) + id.slice(id.indexOf("."));
   const hint =
     row.state === "holding" ? `end it now: aether app complete ${name}` : `take it back: aether deploy rollback ${name}`;
-  return reject("conflict", `deployment ${name} is ${row.state}`, `wait for it, or ${hint}`);
+  return reject("conflict", `${titleOfDeployment(world, id)} is ${row.state}`, `wait for it, or ${hint}`);
 }
 
 /** `together`: the services that get the same order. */

@@ -20,6 +20,7 @@ import { computeSides, type Side, type Sides } from "./sides.ts";
 import { endsUpStopped, services, type Service } from "./state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { comesAfter, hasLiveInstance } from "./service-order.ts";
+import { titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 export interface StopInTheWay {
   readonly waitsFor: string;
@@ -54,9 +55,9 @@ export function findTurnObstacle(world: World, service: Service): string | undef
   // The deployment of a stopped service reaches its hold within moments. The service then starts with the new release alone.
   const deployment = findForwardDeployment(world, service.id);
   const isInTheWay = deployment !== undefined && !(kind === "start" && deployment.row.state === "holding");
-  if (isInTheWay) return `deployment ${deployment.id} to end`;
+  if (isInTheWay) return `${titleOfDeployment(world, deployment.id)} to end`;
   const queued = kind === "start" ? findDeploymentBeforeStart(world, service) : undefined;
-  if (queued !== undefined) return `deployment ${queued.id} and its jobs to end`;
+  if (queued !== undefined) return `${titleOfDeployment(world, queued.id)} and its jobs to end`;
   const ordered = world.by(services, "application", service.row.application).filter(({ row }) => row.order !== undefined);
   if (kind !== "stop") {
     const used = ordered.find((other) => other.row.order?.kind !== "stop" && comesAfter(world, service, other));

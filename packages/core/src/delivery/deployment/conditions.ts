@@ -1,6 +1,6 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import { serviceOf } from "../release/release.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, titleOfDeployment } from "../../workloads/names/resolve.ts";
 import { deploymentsOf, isSuspended, type DeploymentRow } from "./state.ts";
 
 export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
@@ -13,7 +13,7 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
       const { waiting, reason, stage } = row;
       if (waiting === null) return null;
       const name = nameOfWorkload(world, id);
-      const summary = `deployment ${id} waits${reason === "" ? "" : `: ${reason}`}`;
+      const summary = `${titleOfDeployment(world, id)} waits${reason === "" ? "" : `: ${reason}`}`;
       if (waiting.for === "proxy-behind")
         return { summary, next: { when: "to see which entrance is late", command: "aether ingress list" } };
       if (waiting.for === "stable-unhealthy")
@@ -51,7 +51,7 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
     check: ({ state, reason }, id, world) =>
       state === "failed" && deploymentsOf(world, serviceOf(id))[0]?.id === id
         ? {
-            summary: `deployment ${id} has failed: ${reason}`,
+            summary: `${titleOfDeployment(world, id)} has failed: ${reason}`,
             next: { when: "to see what runs", command: `aether app status ${nameOfWorkload(world, id)}` },
             needsPerson: true,
           }

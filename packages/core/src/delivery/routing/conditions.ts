@@ -10,6 +10,7 @@ import { passwordPathsOf } from "./guards.ts";
 import { routeText } from "./plan.ts";
 import type { RoutingRow } from "./state.ts";
 import { isPreview } from "../application/state.ts";
+import { typableName } from "../../workloads/names/resolve.ts";
 
 export const routesUnserved: Condition<RoutingRow> = {
   name: "routes-unserved",
@@ -19,7 +20,7 @@ export const routesUnserved: Condition<RoutingRow> = {
   forMs: 30_000,
   check(row, name, world) {
     const lack = row.routing.routes.length === 0 ? null : findMissingEntrance(world);
-    return lack && { ...lack, summary: `the routes of ${name} lead nowhere: ${lack.summary}` };
+    return lack && { ...lack, summary: `the routes of ${typableName(world, name, "workload")} lead nowhere: ${lack.summary}` };
   },
 };
 
@@ -31,10 +32,9 @@ export const routeClosed: Condition<RoutingRow> = {
   forMs: 15_000,
   check(row, name, world) {
     const closure = findClosedRoute(world, row);
-    // The first mention of a subject becomes its full name, and a host may begin with the same word.
-    return (
-      closure && { ...closure, summary: `${name}: ${closure.summary}`, ...(isPreview(world, name) && { severity: "warning" }) }
-    );
+    if (closure === null) return null;
+    const summary = `${typableName(world, name, "workload")}: ${closure.summary}`;
+    return { ...closure, summary, ...(isPreview(world, name) && { severity: "warning" }) };
   },
 };
 

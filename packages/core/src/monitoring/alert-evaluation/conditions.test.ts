@@ -115,7 +115,7 @@ it("a deployment whose versions both fail offers no promotion", () => {
   const [waits] = deploymentConditions;
   const row = { waiting: { for: "stable-unhealthy" }, reason: "" } as DeploymentRow;
   expect(waits?.check(row, "web.2", new AlertBench().world, 0)).toEqual({
-    summary: "deployment web.2 waits",
+    summary: "release 2 of web waits",
     next: { when: "to see both versions", command: "aether app status web.2" },
     needsPerson: true,
   });

@@ -27,7 +27,7 @@ import { restorations, type RestorationRow } from "../../cluster/restoration/sta
 import { rotations, type RotationRow } from "../../identity/rotation/state.ts";
 import { isRunning } from "../../identity/rotation/transitions.ts";
 import { upgrades, type UpgradeRow } from "../../cluster/upgrade/state.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, titleOfDeployment } from "../../workloads/names/resolve.ts";
 import type { Operation, OverviewParts } from "./shapes.ts";
 
 /** Without `since`, the line gets the time of the row's last change. Without `progress` or `command`, it gets null. */
@@ -96,11 +96,11 @@ function describeDeployment({ id, row }: Stored<DeploymentRow>, world: World): L
   if (isFinal(row.state)) return null;
   const service = world.get(services, serviceOf(id));
   if (service !== undefined && isUntried(world, service, row))
-    return { state: row.state, text: `deployment ${nameOfWorkload(world, id)} is not tried yet` };
+    return { state: row.state, text: `${titleOfDeployment(world, id)} is not tried yet` };
   const trafficShare = row.split === null || isWithheld(row) ? "" : `, ${percentText(row.split)} of the traffic`;
   return {
     state: row.state,
-    text: withReason(`deployment ${id} is ${row.state}${trafficShare}`, row.reason),
+    text: withReason(`${titleOfDeployment(world, id)} is ${row.state}${trafficShare}`, row.reason),
     since: row.requestedAt,
     progress: { done: row.step, total: row.rollout.steps.length },
     command: commandForWait(nameOfWorkload(world, id), row),

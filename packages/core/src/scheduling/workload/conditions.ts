@@ -18,7 +18,7 @@ import type { InstanceShown } from "../../workloads/workload/shapes.ts";
 import { planWorkload } from "../plan/plan.ts";
 import { explainWait, showInstance, summariseWorkload } from "./show.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
-import { nameOfWorkload, fullNameOfPart } from "../../workloads/names/resolve.ts";
+import { fullNameOfPart, nameOfWorkload, typableName } from "../../workloads/names/resolve.ts";
 import { traceWork } from "./trace.ts";
 import { describeMissingData } from "../../storage/backup/unavailable.ts";
 
@@ -92,7 +92,8 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
 /** Reports a job's failed run; or else an instance that fails now; or else one that flaps. An instance without a placement is not seen here. */
 function checkFailing(workload: WorkloadRow, name: string, world: World, now: number): Verdict {
   if (workload.wanted !== "running") return null;
-  if (workload.outcome === "failed") return { summary: `job ${name} has failed`, next: askWhy(world, name), needsPerson: true };
+  if (workload.outcome === "failed")
+    return { summary: `job ${nameIn(world, name)} has failed`, next: askWhy(world, name), needsPerson: true };
   if (!wantsInstances(workload)) return null;
 
   const isJob = workload.spec.type === "job";
@@ -101,7 +102,7 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
   if (failing.size === 0) {
     const flapper = allPlacements.find((placement) => isFlapping(placement, now));
     if (flapper !== undefined) {
-      const summary = `workload ${name} is degraded: ${showInstance(world, flapper).name} has restarted again`;
+      const summary = `workload ${nameIn(world, name)} is degraded: ${nameIn(world, showInstance(world, flapper).name)} has restarted again`;
       return { summary, next: askWhy(world, name) };
     }
     // A job's run may still fail, so only its end resolves an alert.
@@ -115,7 +116,7 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
   if (culprit === undefined) return "unknown";
   const instance = showInstance(world, culprit);
   return {
-    summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${describeFailure(culprit, instance)}`,
+    summary: `workload ${nameIn(world, name)} is ${isDown ? "down" : "degraded"}: ${nameIn(world, instance.name)} ${describeFailure(culprit, instance)}`,
     next: askWhy(world, name),
     ...(!isJob && gravity(isDown)),
   };
@@ -128,7 +129,7 @@ function checkPaused({ spec }: WorkloadRow, name: string, world: World): Verdict
     .find(({ row }) => isActive(row) && row.report?.state.isPaused === true)?.row;
   if (paused === undefined) return null;
   return {
-    summary: `${name}.${paused.slot} on ${paused.node} is paused, because the storage of a disk is full`,
+    summary: `${nameIn(world, name)}.${paused.slot} on ${paused.node} is paused, because the storage of a disk is full`,
     next: { when: "to see which disk needs room", command: showCommand(world, name) },
     needsPerson: true,
   };
@@ -144,7 +145,7 @@ function checkOverdue(workload: WorkloadRow, name: string, world: World, now: nu
   if (now < nextRunAt + overdueAfterMs) return "unknown";
   const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
   return {
-    summary: `job ${name} is overdue: its previous run is still going`,
+    summary: `job ${nameIn(world, name)} is overdue: its previous run is still going`,
     next: { when, command: showCommand(world, name) },
   };
 }
@@ -165,7 +166,7 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   // The rule's delay leaves time for a new machine, and a pool at its max orders none.
   const atMax = waiting.reasons.find(({ reason }) => reason === "pool-max");
   return {
-    summary: `workload ${name} waits for a node: ${(atMax ?? waiting.reasons[0])?.text}`,
+    summary: `workload ${nameIn(world, name)} waits for a node: ${(atMax ?? waiting.reasons[0])?.text}`,
     ...(atMax && { delayFactor: 0 }),
     next: emptyVolume === undefined ? askWhy(world, name) : describeMissingData(world, emptyVolume).next,
     ...(row.spec.type === "service" && gravity(ready === 0)),
@@ -182,7 +183,7 @@ function checkSpread({ spec }: WorkloadRow, name: string, world: World): Verdict
   if (crowded === undefined) return null;
   const [node, here] = crowded;
   return {
-    summary: `${here.length} of the ${spec.replicas} members of ${name} are on ${node}, so the loss of that node takes their quorum`,
+    summary: `${here.length} of the ${spec.replicas} members of ${nameIn(world, name)} are on ${node}, so the loss of that node takes their quorum`,
     next: { when: "to move a member with its data to another node", command: "aether volume migrate --help" },
     needsPerson: true,
   };
@@ -234,6 +235,8 @@ function describeFailure({ row }: Placement, { state, exit }: InstanceShown): st
 
 /** The log's time may be ahead of the clock, so the distance counts in both directions. */
 const isWithin = (distanceMs: number, loggedAt: number, now: number): boolean => Math.abs(now - loggedAt) < distanceMs;
+
+const nameIn = (world: World, id: string): string => typableName(world, id, "workload");
 
 const showCommand = (world: World, id: string): string => `aether workload show ${nameOfWorkload(world, id)}`;
 

@@ -111,10 +111,10 @@ describe("an apply", () => {
   it("ends a deployment under way only with replace, and after a warning", () => {
     bench.applyFiles({ "a.toml": blueprintText("a") });
     const changed = { "a.toml": blueprintText("a", "cpu = 2") };
-    expect(bench.plan(changed)).toEqual(["conflict: application a: a.1 is still queued"]);
+    expect(bench.plan(changed)).toEqual(["conflict: application a: release 1 of a is still queued"]);
     expect(bench.planned(changed, { replace: true }).plan).toMatchObject({
       changes: [{ action: "change", deployments: ["a.2"] }],
-      warnings: ["this rolls back a.1"],
+      warnings: ["this rolls back release 1 of a"],
     });
   });
 

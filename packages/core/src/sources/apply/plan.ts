@@ -37,6 +37,7 @@ import { isOfFleet, findUnlisted, listUndeclared } from "../ownership/unlisted.t
 import { assumeSet, assumeUploaded } from "../object/assumed.ts";
 import { planRefusal } from "../scope/command-decisions.ts";
 import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { releaseTitle } from "../../workloads/names/words.ts";
 
 export interface PlanRequest extends ApplyRequest, ProjectValues {
   readonly rollOut?: boolean;
@@ -219,7 +220,10 @@ function noteOutcome(
           (each) => `${each} is not in the blueprint, and runs on; to stop it: aether app remove ${nameOfWorkload(world, each)}`,
         )),
   );
-  warnings.push(...listWarning(prune ? left : [], `this removes from ${name}:`), ...listWarning(replaced, "this rolls back"));
+  warnings.push(
+    ...listWarning(prune ? left : [], `this removes from ${name}:`),
+    ...listWarning(replaced.map(releaseTitle), "this rolls back"),
+  );
 }
 
 const tooLarge = reject(

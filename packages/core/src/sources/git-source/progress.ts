@@ -25,6 +25,7 @@ import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { ownerships, type OwnershipRow } from "../ownership/state.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, type AppliedCommit, type GitSource, type GitSourceRow } from "./state.ts";
+import { titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 /** Workloads that are not ready by then count as failed. Deployments have deadlines of their own. */
 export const readyWithinMs = 600_000;
@@ -81,7 +82,7 @@ export function findHeld(world: World, source: Pick<GitSource, "id" | "row">): R
     const application = world.get(services, serviceOf(id))?.row.application;
     if (application === undefined || held.has(`application/${application}`)) continue;
     const how = rollback.id === id ? `: ${rollback.row.reason}` : ` by ${rollback.row.by}`;
-    held.set(`application/${application}`, `${id} was rolled back${how}`);
+    held.set(`application/${application}`, `${titleOfDeployment(world, id)} was rolled back${how}`);
   }
   for (const { id, row } of driftOf(world, source))
     if (row.drift?.command === RevertVm.type) held.set(id, `${id.replace("/", " ")} was reverted by ${row.drift.by}`);
@@ -124,11 +125,13 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
   const suspended = applied.deployments
     .flatMap((id) => world.get(deployments, id) ?? [])
     .find(({ row }) => staysSuspended(row, now));
-  if (suspended !== undefined) return { health: "failed", reason: `deployment ${suspended.id} is ${suspended.row.reason}` };
+  if (suspended !== undefined)
+    return { health: "failed", reason: `${titleOfDeployment(world, suspended.id)} is ${suspended.row.reason}` };
   for (const id of applied.deployments) {
     const state = world.get(deployments, id)?.row.state ?? "completed";
     // While it holds, it can still be rolled back.
-    if (state !== "completed" && state !== "draining") return { health: "pending", reason: `deployment ${id} is ${state}` };
+    if (state !== "completed" && state !== "draining")
+      return { health: "pending", reason: `${titleOfDeployment(world, id)} is ${state}` };
   }
   // A commit that changes only routes, as for a new password, starts no deployment.
   const [lag] = applied.deployments.flatMap((id) => findRouteLag(world, serviceOf(id)) ?? []);

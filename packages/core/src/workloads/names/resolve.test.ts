@@ -1,11 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { ServiceDeclared } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
-import { withNames } from "../../monitoring/finding/named-finding.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { operator } from "../../testing/rules-bench.ts";
-import { nameManyVolumes, nameOfVolume, fullNameOfPart, resolveName } from "./resolve.ts";
+import { fullNameOfPart, nameManyVolumes, nameOfVolume, resolveName, titleOfDeployment } from "./resolve.ts";
 import type { NameKind } from "./words.ts";
 
 /** shop/db has the id db. */
@@ -134,9 +133,9 @@ describe("a volume", () => {
   });
 });
 
-it("the summary of an alert has a deployment's full name where its id would mislead", () => {
+it("a deployment is written so that it cannot be taken for an instance, and in full where its id would mislead", () => {
   const bench = new NamesBench();
   bench.add("blog", "db");
-  const finding = { summary: "deployment blog-db.2 waits", next: { when: "to go on", command: "aether app promote blog/db.2" } };
-  expect(withNames(bench.world, "deployment", "blog-db.2", finding).summary).toBe("deployment blog/db.2 waits");
+  expect(titleOfDeployment(bench.world, "blog-db.2")).toBe("release 2 of blog/db");
+  expect(titleOfDeployment(bench.world, "db.2")).toBe("release 2 of shop/db");
 });

@@ -20,7 +20,7 @@ import { isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { findKeptByName, keptNameOf } from "./kept.ts";
 import { findByShortName, idOfName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
-import { chooseTypable, splitEnding, type NameKind, type NameMatch } from "./words.ts";
+import { chooseTypable, releaseTitle, splitEnding, type NameKind, type NameMatch } from "./words.ts";
 import { findApplicationVolumes, fullNameOfVolume, hasApplicationSlot } from "./application-volumes.ts";
 
 type Caller = Pick<Identity, "name">;
@@ -75,6 +75,9 @@ export const volumeNameField = (world: World, id: string): { readonly fullName?:
 /** For a service or workload in a sentence: the id if it is the name and means nothing else, and otherwise the full name. */
 export const typableName = (world: World, id: string, kind: NameKind): string =>
   chooseTypable(id, resolveName(world, anyOperator, id, kind));
+
+/** A deployment in a sentence: "release 2 of web". */
+export const titleOfDeployment = (world: World, id: string): string => releaseTitle(typableName(world, id, "workload"));
 
 /**
  * `nameOfVolume` for many volumes of a world that does not change. The lookup of a name reads all volumes of its workload, so it is done

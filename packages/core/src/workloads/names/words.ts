@@ -45,6 +45,12 @@ export function splitEnding(word: string): { readonly name: string; readonly end
 /** "shop/web" of the release "shop/web-r3", for where people mean the service. A name outside an application is never a release's. */
 export const withoutRelease = (fullName: string): string => fullName.replace(/^(.+\/.+)-r\d+$/, "$1");
 
+/** "release 2 of web" for the deployment "web.2", which is also how an instance is written. Only commands take that form. */
+export function releaseTitle(deployment: string): string {
+  const { name, ending } = splitEnding(deployment);
+  return `release ${ending.slice(1)} of ${name}`;
+}
+
 /** "db.0" of "shop/db.0". */
 export const withoutApplication = (fullName: string): string => fullName.slice(fullName.indexOf("/") + 1);
 

@@ -186,7 +186,10 @@ describe("a job before a release", () => {
     const front = serviceText(1, 'uses = ["web"]', "0", "front");
     site.try(site.command(database + serviceText(1, 'uses = ["db"]') + front + migrate(1, 'uses = ["db"]')));
     await site.pass(5_000);
-    expect([site.running(), site.deployment("web.1").reason]).toEqual(["db ×1", "it waits for db.1, which job migrate uses"]);
+    expect([site.running(), site.deployment("web.1").reason]).toEqual([
+      "db ×1",
+      "it waits for release 1 of db, which job migrate uses",
+    ]);
     await site.pass(7_000);
     site.changeLeader();
     await site.pass(400_000);
@@ -255,7 +258,9 @@ describe("a job before a release", () => {
   it("runs to its end when its release is replaced, and the next run waits for that", async () => {
     const site = await runningShop();
     await site.deploy(shop(2));
-    expect(site.refusal(site.command(serviceText(2) + migrate(3) + nightly(2)))).toBe("conflict: web.2 is still queued");
+    expect(site.refusal(site.command(serviceText(2) + migrate(3) + nightly(2)))).toBe(
+      "conflict: release 2 of web is still queued",
+    );
     await site.deploy(shop(3), undefined, { replace: true });
     expect([site.deployment("web.3").reason, releaseOf(site, "migrate")]).toEqual([
       "it waits for an earlier run of job migrate to end",

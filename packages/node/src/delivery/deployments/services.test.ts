@@ -42,7 +42,7 @@ describe("deploying", () => {
     const site = await servingSite();
     await site.deploy(serviceText(2), "canary");
     expect((await site.deploy(serviceText(2), "canary")).services).toMatchObject([{ action: "under-way" }]);
-    expect(site.refusal(site.command(serviceText(3)))).toBe("conflict: web.2 is still observing");
+    expect(site.refusal(site.command(serviceText(3)))).toBe("conflict: release 2 of web is still observing");
     await site.deploy(serviceText(3), "canary", { replace: true });
     expect([site.deployment("web.2").state, site.split()]).toEqual(["rolled-back", "web-r1 95% ×4, web-r3 5% ×1"]);
   });

@@ -81,7 +81,7 @@ it("a rolling release returns its traffic only as the old instances return", asy
 it("only a forced promotion overrules the visitor, who then cannot stop the release again", async () => {
   const site = await suspendedInHold();
   expect(site.refusal({ type: "PromoteDeployment", id: "web.2" })).toMatch(/^conflict: /);
-  expect(site.refusal({ type: "CompleteDeployment", id: "web.2" })).toMatch(/^conflict: web.2 is suspended/);
+  expect(site.refusal({ type: "CompleteDeployment", id: "web.2" })).toMatch(/^conflict: release 2 of web is suspended/);
   site.must("PromoteDeployment", "web.2", { force: true });
   await site.pass(6 * 60_000);
   expect(site.running()).toBe("web-r2 ×4");
@@ -306,7 +306,7 @@ it("a commit whose release stays suspended has failed, until a person promotes t
   await site.pass(45_000);
   expect([site.deployment("web.2").isSuspended, evaluate().health]).toEqual([true, "pending"]);
   await site.pass(60_000);
-  expect(evaluate()).toEqual({ health: "failed", reason: expect.stringMatching(/^deployment web.2 is suspended/) });
+  expect(evaluate()).toEqual({ health: "failed", reason: expect.stringMatching(/^release 2 of web is suspended/) });
   site.must("PromoteDeployment", "web.2", { force: true });
   await site.pass(2 * 60_000);
   expect(evaluate().health).toBe("healthy");

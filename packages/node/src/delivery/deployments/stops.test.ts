@@ -141,7 +141,7 @@ describe("a stopped service", () => {
       { type: "StopApplication", id: "shop" },
       { type: "StopWorkloadInstance", id: "web.1" },
     ])
-      expect(site.refusal(command)).toBe("conflict: deployment shop/web.2 is observing");
+      expect(site.refusal(command)).toBe("conflict: release 2 of web is observing");
   });
 
   it("is no other tenant's business", async () => {
@@ -246,7 +246,7 @@ describe("an application", () => {
     await restore(site, backup);
     expect(findOutage(site.world, "web", site.clock.now())).toMatchObject({
       outlook: "lasting",
-      why: expect.stringMatching(/^deployment web.3 waits for .*db, which is stopped; first: aether app start .*db$/),
+      why: expect.stringMatching(/^release 3 of web waits for .*db, which is stopped; first: aether app start .*db$/),
     });
     await site.order("StartService", "db");
     await site.pass(60_000);

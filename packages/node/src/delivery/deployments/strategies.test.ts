@@ -228,7 +228,7 @@ describe("a bad release is taken back", () => {
     const site = await servingSite(all(1, "0"));
     await site.deploy(all(2, "0.05"));
     await site.pass(30_000);
-    for (const id of ["api.2", "cache.2"]) expect(site.deployment(id).reason).toContain("together with web.2");
+    for (const id of ["api.2", "cache.2"]) expect(site.deployment(id).reason).toContain("together with release 2 of web");
   });
 });
 

@@ -77,7 +77,9 @@ describe("a service", () => {
     const site = await serving(serviceText(1) + db);
     site.failing.set("db-r2", exited(3, 2));
     await site.deploy(serviceText(2) + db.replace('["db"]', '["bd"]'));
-    expect(await site.chain("shop/web")).toMatch(/released together with db\.2.*because release 2 of shop\/db changed command/s);
+    expect(await site.chain("shop/web")).toMatch(
+      /released together with release 2 of db.*because release 2 of shop\/db changed command/s,
+    );
   });
 
   it("answers 503 because the service that it uses is stopped, which is one finding for the application", async () => {

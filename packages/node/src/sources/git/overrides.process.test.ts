@@ -31,7 +31,9 @@ describe("a release that was rolled back", { timeout: 120_000 }, () => {
     rollBack();
     await leader.push("a readme", { "README.md": "Hello", "live/other.toml": workloadText() });
     leader.repository = leader.open();
-    expect(await leader.push("another leader", { "README.md": "Hello again" })).toMatch(/^failed: web.1 was rolled back/);
+    expect(await leader.push("another leader", { "README.md": "Hello again" })).toMatch(
+      /^failed: release 1 of web was rolled back/,
+    );
     expect([releases(), leader.shown.held.length, leader.specOf("other")?.replicas]).toEqual([1, 1, 1]);
 
     expect(await leader.push("a comment", { "live/shop.toml": `${blueprint}# again\n` })).toBe("applied a comment");
@@ -43,7 +45,9 @@ describe("a release that was rolled back", { timeout: 120_000 }, () => {
     leader.upstream.git("commit", "-q", "--amend", "-m", "rewritten");
     leader.repository = leader.open();
     await leader.sync();
-    expect(leader.shown.waiting?.reasons[1]).toMatch(/^it applies application shop again, although web.3 was rolled back/);
+    expect(leader.shown.waiting?.reasons[1]).toMatch(
+      /^it applies application shop again, although release 3 of web was rolled back/,
+    );
   });
 });
 

@@ -33,7 +33,7 @@ import {
   listSnapshotMembers,
 } from "./scope.ts";
 import { undoTaskOf } from "../set-aside.ts";
-import { nameOfVolume } from "../../../workloads/names/resolve.ts";
+import { nameOfVolume, titleOfDeployment } from "../../../workloads/names/resolve.ts";
 import { listUndoMembers } from "./undo.ts";
 
 type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
@@ -276,7 +276,7 @@ export function restoreRefusal(world: World, scope: Scope, members: readonly Mem
     const isStopped = servicesOf(world, scope).every(({ row }) => row.isStopped === true);
     const wayOn = isStopped ? `to end it: aether app start ${name}` : "wait for it";
     const hint = `${wayOn}, or: aether deploy rollback ${name}`;
-    return reject("conflict", `deployment ${deployment.id} is ${deployment.row.state}`, hint);
+    return reject("conflict", `${titleOfDeployment(world, deployment.id)} is ${deployment.row.state}`, hint);
   }
   return leftoverRefusal(world, members) ?? narrowerRefusal(world, scope, members);
 }
