@@ -2,7 +2,7 @@
  * People read and type names, such as `shop/db.0.data`. An id, such as `db.0.data`, is ambiguous once two applications have a `db`.
  * Nothing rewrites a text after it is worded, so this rule refuses an id after the word "volume" and in a command that a text suggests.
  */
-import { findHintedNames } from "../../packages/core/src/workloads/names/words.ts";
+import { kindOfNextWord } from "../../packages/core/src/workloads/names/words.ts";
 
 const wordsForPeople = /\/packages\/(?:core|cli|node)\/src\//;
 
@@ -30,8 +30,7 @@ function isId(written) {
 }
 
 function isPlaceOfName(textBefore) {
-  const marker = "here";
-  return /\bvolume $/.test(textBefore) || findHintedNames(textBefore + marker).some(({ word }) => word === marker);
+  return /\bvolume $/.test(textBefore) || kindOfNextWord(textBefore) !== undefined;
 }
 
 export const namesNotIdsRule = {

@@ -2,7 +2,7 @@
  * Every command that takes a service, job, workload, deployment or volume resolves its name, and the dashboard and the linter
  * know each such command.
  */
-import { findHintedNames } from "@aether/core/internal/workloads/names/words";
+import { kindOfNextWord } from "@aether/core/internal/workloads/names/words";
 import { expect, it } from "vitest";
 import { nameSlotsOf, type Argument, type CommandSpec, type Flag } from "./base/terminal/command.ts";
 import { commands } from "./commands.ts";
@@ -50,9 +50,9 @@ it("the first argument of a command in a hint is taken for a name exactly if it 
   const wrong = commands.flatMap(({ path, args: [first] }) => {
     const [slot] = first === undefined ? [] : nameSlotsOf(first);
     const isWhole = slot !== undefined && (slot.within === undefined || "db".match(slot.within) !== null);
-    const found = findHintedNames(`see: aether ${path.join(" ")} db`).map(({ word, kind }) => `${word} ${kind}`);
-    const isRight = isWhole ? slot.kinds.some((kind) => found.join() === `db ${kind}`) : found.length === 0;
-    return isRight || first === undefined ? [] : `${path.join(" ")}: ${found.join()}`;
+    const found = kindOfNextWord(`see: aether ${path.join(" ")} `);
+    const isRight = isWhole ? slot.kinds.some((kind) => kind === found) : found === undefined;
+    return isRight || first === undefined ? [] : `${path.join(" ")}: ${found}`;
   });
   expect(wrong).toEqual([]);
 });

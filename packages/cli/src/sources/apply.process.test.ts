@@ -49,7 +49,7 @@ describe("a folder of all kinds", { timeout: 400_000 }, () => {
   it("is shown with what would wait, and applied in one entry as it was reviewed", async () => {
     const huge = write("huge.toml", 'command = ["sleep", "1"]\nmemory = "900TiB"\n');
     const shown = await aether(`diff ${live} --owner ci`, exit.differs);
-    expect(shown).toMatch(/^\+ tenant team\n {4}memory = "1GiB"\n[^]*^\+ application shop: deploys shop.1\n/m);
+    expect(shown).toMatch(/^\+ tenant team\n {4}memory = "1GiB"\n[^]*^\+ application shop: deploys release 1 of shop\n/m);
     expect(shown).toMatch(/^huge would wait: 0 of 1 instance would find a node; memory: 1 node short by/m);
     rmSync(huge);
     await aether(`apply ${live} --owner ci --revision ${/--revision (\w+)/.exec(shown)?.[1]}`, exit.rejected);

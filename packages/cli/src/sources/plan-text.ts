@@ -13,6 +13,7 @@ import type { Following } from "../delivery/deploy/follow.ts";
 import { waitText } from "../workloads/workload/fit-warnings.ts";
 import { warn } from "../workloads/workload/warnings.ts";
 import type { MadePlan } from "./plan.ts";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 const valueCharsMax = 160;
 /** The keys of a new object are those of its file. Those of very many would hide the changes and removals among them. */
@@ -44,7 +45,7 @@ function changeLines(change: Change, owner: string, isBrief: boolean): readonly 
   const keys = (isBrief && action === "add" ? [] : changedKeys(change)).map((key) =>
     action === "add" ? `${key.key} = ${shortened(key.after, 0)}` : differenceText(key),
   );
-  const deploys = deployments.length === 0 ? "" : `: deploys ${deployments.join(", ")}`;
+  const deploys = deployments.length === 0 ? "" : `: deploys ${deployments.map(releaseTitle).join(", ")}`;
   return [
     `${action === "add" ? "+" : "~"} ${title}${deploys}`,
     ...(keys.length === 0 && action !== "add" && change.renamedFrom === undefined

@@ -4,7 +4,6 @@ import { useState } from "preact/hooks";
 import { clockText, zoneText } from "../data/clock.ts";
 import { href } from "../data/navigation.ts";
 import { isPast, shown, type Problem } from "../data/state.ts";
-import { useTypable } from "../data/typable.ts";
 import type { Read } from "../data/use-read.ts";
 import { placeOfThing } from "../text/place.ts";
 import { shapes, toneOf, type Tone } from "../text/tones.ts";
@@ -48,8 +47,7 @@ export function Time({ at, exact = isPast() }: { readonly at: number; readonly e
 }
 
 /** A command with a button that copies it. If the browser refuses the clipboard, the text is selected instead. */
-export function Command({ text: withIds }: { readonly text: string }) {
-  const text = useTypable(withIds);
+export function Command({ text }: { readonly text: string }) {
   const [outcome, setOutcome] = useState("Copy");
   const copy = async ({ currentTarget }: Event): Promise<void> => {
     const code = (currentTarget as Element).previousElementSibling!;

@@ -5,6 +5,7 @@ import { readLog } from "../data/logs.ts";
 import { update, type Problem } from "../data/state.ts";
 import { aether } from "../text/command.ts";
 import { counted, sizeText } from "../text/words.ts";
+import { ownerName } from "@aether/core/internal/workloads/names/words";
 
 /** The file is put together in the browser's memory. */
 const bytesMax = 256 * 2 ** 20;
@@ -14,7 +15,7 @@ export function Download({ name, instances }: { readonly name: string; readonly 
   const stop = useRef<() => void>(Boolean);
   useEffect(() => () => stop.current(), []);
   const { workload, name: first } = instances[0]!;
-  const command = aether`logs ${workload} --instance ${instances.length > 1 ? null : first.slice(workload.length + 1)}`;
+  const command = aether`logs ${ownerName(workload, instances[0]!)} --instance ${instances.length > 1 ? null : first.slice(workload.length + 1)}`;
   const download = async (): Promise<void> => {
     const parts: BlobPart[] = [];
     let bytes = 0;

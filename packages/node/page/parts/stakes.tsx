@@ -12,8 +12,18 @@ import type { Answers } from "./form.tsx";
 const linesMax = 20;
 
 /** Besides those that the member asks about, a dialog asks about new instances that start empty beside one with data. */
-const askedVolumes = ({ volumes }: Stakes): readonly string[] =>
-  volumes.filter(({ needsConsent, insteadOf }) => needsConsent || insteadOf !== undefined).map(({ volume }) => volume);
+const listAsked = ({ volumes }: Stakes) =>
+  volumes.filter(({ needsConsent, insteadOf }) => needsConsent || insteadOf !== undefined);
+
+const askedVolumes = (stakes: Stakes): readonly string[] => listAsked(stakes).map(({ volume }) => volume);
+
+const namesOf = (volumes: Stakes["volumes"]): readonly string[] => volumes.map(({ volume, fullName = volume }) => fullName);
+
+/** For `--confirm-volume` in the command beside a form with a {@link StakesList}, once its box is ticked. */
+export const agreedNames = ({ agreed, askedNames }: Answers): string | undefined => agreed && askedNames;
+
+/** The same for a command beside {@link consentToAll}. */
+export const namesToConfirm = (stakes: Stakes = noStakes): readonly string[] => namesOf(unconfirmedVolumes(stakes));
 
 /** The list, with a box that must be ticked if a volume is asked about. It belongs in a form. */
 export function StakesList({ stakes = noStakes }: { readonly stakes: Stakes | undefined }) {
@@ -32,6 +42,7 @@ export function StakesList({ stakes = noStakes }: { readonly stakes: Stakes | un
         // With the key, another list gets a box that is not ticked.
         <label class="check" key={asked}>
           <input type="checkbox" name="agreed" value={asked} required /> I agree to what happens to these volumes
+          <input type="hidden" name="askedNames" value={namesOf(listAsked(stakes)).join(",")} />
         </label>
       )}
     </>

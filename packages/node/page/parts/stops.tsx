@@ -8,6 +8,7 @@ import { Action } from "./action.tsx";
 import { Callout } from "./basics.tsx";
 import type { Answers } from "./form.tsx";
 import { requireConsent, StakesOf } from "./stakes.tsx";
+import { instanceName } from "@aether/core/internal/workloads/names/words";
 
 interface ServiceStopsProps {
   readonly scope: "Application" | "Service";
@@ -76,7 +77,7 @@ function BelowMinimum({ service, left }: { readonly service: ServiceShown; reado
 export function InstanceStops({ workload, id }: { readonly workload: WorkloadShown; readonly id: string }) {
   const { type, stoppedInstances = [], state, minAvailable = 0, desired } = workload;
   if (type === "job" || state === "removed") return null;
-  const name = (workload.fullName ?? workload.name) + id.slice(id.indexOf("."));
+  const name = instanceName(workload, id);
   const hasData =
     workload.kind !== "vm" && workload.spec.template.volumes.some(({ readOnly, ofApplication }) => !readOnly && !ofApplication);
   return (

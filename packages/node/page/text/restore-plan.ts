@@ -1,12 +1,13 @@
 /** What a restore of the cluster's state would do, in words. */
 import type { ChangedBackupThing, RestorePlan } from "@aether/core/internal/cluster/backup-job/shapes";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export type Plan = typeof RestorePlan.Type;
 
 export const listEffects = (plan: Plan): readonly string[] => [
   ...(plan.disrupted ?? []).map(({ name, effect }) => `${name} would be ${effect}`),
   ...(plan.deployments ?? []).flatMap(({ service, rolledBack, returnsTo }) => [
-    ...(rolledBack === null ? [] : [`${rolledBack} would be rolled back`]),
+    ...(rolledBack === null ? [] : [`${releaseTitle(rolledBack)} would be rolled back`]),
     ...(returnsTo === null ? [] : [`${service} would return to ${returnsTo}`]),
   ]),
   ...(plan.closedEntrances ?? []).map((node) => `the entrance ${node} would close`),

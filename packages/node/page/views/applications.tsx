@@ -30,8 +30,8 @@ import { groupApplications, stateOfService, type Application } from "../text/app
 import { withQuery } from "../text/place.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
-import { cut, shareText } from "../text/words.ts";
-import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
+import { cut, sentenceCase, shareText } from "../text/words.ts";
+import { nameInApplication, releaseTitle, withoutApplication } from "@aether/core/internal/workloads/names/words";
 import { ServiceStops } from "../parts/stops.tsx";
 import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
@@ -254,7 +254,9 @@ function Releases({ application: { name, services } }: { readonly application: A
             empty={<Empty>No deployment of it is on record.</Empty>}
             columns={{
               Deployment: (one) => [
-                <ThingLink thing={`deployment/${one.id}`}>{withoutApplication(one.fullName ?? one.id)}</ThingLink>,
+                <ThingLink thing={`deployment/${one.id}`}>
+                  {sentenceCase(releaseTitle(withoutApplication(one.fullName ?? one.id)))}
+                </ThingLink>,
                 isStable(one) && <span class="count">stable</span>,
               ],
               State: (one) => <DeploymentState of={one} />,

@@ -33,7 +33,7 @@ import { allowedVerbs, type Verb } from "../text/steering.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
-import { shownName, splitEnding, withoutApplication } from "@aether/core/internal/workloads/names/words";
+import { releaseTitle, shownName, splitEnding, withoutApplication } from "@aether/core/internal/workloads/names/words";
 import { Acts } from "../parts/act.tsx";
 import { RequestedRelease } from "../parts/application/acts.tsx";
 import { Steering } from "../parts/steering.tsx";
@@ -95,7 +95,9 @@ function Deployments() {
                 ) : null
               }
               columns={{
-                Deployment: ({ id, fullName }) => <ThingLink thing={`deployment/${id}`}>{shownName(id, fullName)}</ThingLink>,
+                Deployment: ({ id, fullName }) => (
+                  <ThingLink thing={`deployment/${id}`}>{sentenceCase(releaseTitle(shownName(id, fullName)))}</ThingLink>
+                ),
                 State: (deployment) => <DeploymentState of={deployment} />,
                 Traffic: (deployment) => isSteerable(deployment) && !deployment.isUntried && shareText(deployment.split),
                 Application: ({ application }) => application,
@@ -145,8 +147,11 @@ export function Deployment({ id }: { readonly id: string }) {
   const standsAtGate = (verb: Verb): boolean => deployment?.state === "waiting" && verb !== "rollback";
   return (
     <>
-      <Heading title={shownName(id, deployment?.fullName)} status={deployment && <DeploymentState of={deployment} />}>
-        <Steering id={id} verbs={verbs.filter((verb) => !standsAtGate(verb))} />
+      <Heading
+        title={sentenceCase(releaseTitle(shownName(id, deployment?.fullName)))}
+        status={deployment && <DeploymentState of={deployment} />}
+      >
+        <Steering id={id} fullName={deployment?.fullName} verbs={verbs.filter((verb) => !standsAtGate(verb))} />
       </Heading>
       <Acts>
         {deployment?.state === "completed" && (
@@ -156,7 +161,7 @@ export function Deployment({ id }: { readonly id: string }) {
       <section aria-label="Gate" aria-live="polite">
         {deployment && stoppedStates.has(deployment.state) && (
           <Callout tone={toneOf(deployment.state)} text={sentenceCase(deployment.reason || deployment.state)}>
-            <Steering id={id} verbs={verbs.filter(standsAtGate)} />
+            <Steering id={id} fullName={deployment?.fullName} verbs={verbs.filter(standsAtGate)} />
             {hasOnlyLogsOnNodes(deployment) && <ReleaseLogLink of={deployment} />}
           </Callout>
         )}

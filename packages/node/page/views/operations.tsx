@@ -22,6 +22,7 @@ import { withQuery } from "../text/place.ts";
 import { toneOf, type Tone } from "../text/tones.ts";
 import { counted, durationText, numberText, openingCase, sentenceCase } from "../text/words.ts";
 import { Deployment } from "./deployments.tsx";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 type List = { readonly operations: readonly OperationSummary[] };
 
@@ -66,13 +67,13 @@ const lineOfOperation = ({ counts, total, endedAt, ...one }: OperationSummary): 
   progress: () => [<StateBar counts={counts} />, `${numberText(counts.done)} of ${counted(total, "node")}`],
 });
 
-function lineOfDeployment({ id, application, version, state, step, steps, by, requestedAt }: DeploymentSummary): Line {
+function lineOfDeployment({ id, fullName, version, state, step, steps, by, requestedAt }: DeploymentSummary): Line {
   const done = state === "completed" ? steps.length : Math.max(0, step - 1);
   return {
     id,
     state,
     kind: "application-rollout",
-    title: `${id} of ${application}${version && `, version ${version}`}`,
+    title: `${sentenceCase(releaseTitle(fullName ?? id))}${version && `, version ${version}`}`,
     requested: { by, at: requestedAt },
     tone: toneOf(state),
     isOpen: !["completed", "rolled-back", "failed", "cancelled"].includes(state),

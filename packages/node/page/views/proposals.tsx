@@ -14,7 +14,7 @@ import { RequestedRelease } from "../parts/application/acts.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Acts } from "../parts/act.tsx";
 import { FitWarnings } from "../parts/fit-warnings.tsx";
-import { consentToAll, StakesList } from "../parts/stakes.tsx";
+import { consentToAll, namesToConfirm, StakesList } from "../parts/stakes.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Tone } from "../text/tones.ts";
@@ -192,7 +192,7 @@ function Decision({ proposal }: { readonly proposal: ProposalShown }) {
         <Action
           label="Approve"
           kind="primary"
-          command={aether`proposal approve ${id} --confirm-volume ${consent.confirmVolumes}`}
+          command={aether`proposal approve ${id} --confirm-volume ${namesToConfirm(plan.stakes)}`}
           path={apiPaths.proposals.approve(id)}
           body={() => consent}
           question={`Apply the proposal of ${author}?`}

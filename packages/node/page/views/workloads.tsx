@@ -146,7 +146,7 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
           tone="warn"
           text={`${counted(waiting.instances, "instance")} without a node. ${waiting.reasons.map(({ text }) => text).join("; ")}`}
         >
-          {!isPast() && <Command text={aether`workload show ${name}`} />}
+          {!isPast() && <Command text={aether`workload show ${workload.fullName ?? name}`} />}
         </Callout>
       )}
       {workload.stoppedInstances?.map((id) => (
@@ -246,7 +246,7 @@ function Steering({ workload }: { readonly workload: WorkloadShown }) {
           <p>Its instances are stopped and started again where they are.</p>
         </Action>
       ) : (
-        <RunNow job={name} />
+        <RunNow job={workload} />
       )}
       <Action
         label="Stop"

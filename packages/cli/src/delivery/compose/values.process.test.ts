@@ -60,7 +60,7 @@ it("all values of a project are stored at once, change with a release, and are r
   const folder = projectWith({ "compose.yaml": compose, ".env": render().join("") });
   const file = join(folder, "compose.yaml");
   expect(await aether(0, "deploy", file, "--detach")).toMatch(/the secrets shop\/.* are set/);
-  expect(await aether(0, "deploy", file, "--detach")).not.toMatch(/the secret|web\.2/);
+  expect(await aether(0, "deploy", file, "--detach")).not.toMatch(/the secret|release 2/);
 
   const printed = new EnvFiles({}, "compose");
   await expect.poll(async () => (await operator.run("secret", "env", "shop")).stdout, { timeout: 30_000 }).toContain("V199");

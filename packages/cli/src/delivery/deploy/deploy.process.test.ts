@@ -138,7 +138,7 @@ it(
     write('grace = "1m"');
     await typed("aether deploy picky.toml");
     write('grace = "1s", failures = 1000, headers.Host = "other"');
-    expect(await says("aether deploy picky.toml --detach")).toMatch(/picky\.2/);
+    expect(await says("aether deploy picky.toml --detach")).toMatch(/release 2 of picky/);
     const shown = () => says("aether app status picky.2");
     await expect
       .poll(shown, { timeout: 100_000, interval: 2_000 })

@@ -63,7 +63,7 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     await tab.sees("uses db", box("migrate"));
     const tops = await Promise.all(["Visitors", "web", "db"].map(async (name) => (await box(name).boundingBox())!.y));
     expect(tops).toEqual([...new Set(tops)].toSorted((a, b) => a - b));
-    await tab.sees(/web\.1stable.*completed.*1\.4\.0/, tab.region("Releases"));
+    await tab.sees(/Release 1 of webstable.*completed.*1\.4\.0/, tab.region("Releases"));
     const visit = async (): Promise<number> => {
       await Promise.all(["", "", "", "fail"].map((path) => get(address + path)));
       return highest(/^Errors/);

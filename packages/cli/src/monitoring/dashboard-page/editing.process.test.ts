@@ -185,7 +185,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.sees("NUMBER} is not set");
     await field("NUMBER").fill("1");
     await tab.button("Show the plan").click();
-    await tab.sees(/Adds the application shop · deploys web\.1.*FAULT = "none"/s, dialog());
+    await tab.sees(/Adds the application shop · deploys release 1 of web.*FAULT = "none"/s, dialog());
     expect(await typed("aether artifact list")).not.toContain("web");
     const command = await sameCommand();
     await confirm("Apply");
@@ -211,7 +211,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await field("Strategy").selectOption("canary");
     await field("Canary steps, in percent").fill("20, 60");
     await tab.button("Show the plan").click();
-    await tab.sees("deploys web.2", dialog());
+    await tab.sees("deploys release 2 of web", dialog());
     await confirm("Apply");
     await tab.sees("Stable 80% Candidate 20%");
   });

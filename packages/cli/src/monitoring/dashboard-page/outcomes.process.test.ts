@@ -83,14 +83,14 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     const deployed = await desk.aether(`deploy ${shop({ db: "echo the second database; exit 1" })} --wait`);
     expect(deployed).toMatch(/release 2 of db is not tried yet.*\n.*aether app start shop$/m);
     await tab.sees("Release 2 of db is not tried yet");
-    await tab.sees(/db\.2.*not tried yet/, tab.region("Releases"));
+    await tab.sees(/Release 2 of db.*not tried yet/, tab.region("Releases"));
     expect(await tab.page.locator("main").innerText()).not.toContain("has succeeded");
     await tab.keep("untried");
     await tab.link("Open the deployment").click();
     await tab.sees("not tried yet", headingState());
     expect(await tab.barriers()).toEqual([]);
 
-    expect(await desk.aether("app start shop", exit.failed)).toMatch(/shop\/db\.2 .*rolled back: .*crashed/);
+    expect(await desk.aether("app start shop", exit.failed)).toMatch(/release 2 of shop\/db .*rolled back: .*crashed/);
     await tab.sees("The service went back to release 1.");
     await tab.link("Its whole log").click();
     await tab.sees("Logs of shop/db");

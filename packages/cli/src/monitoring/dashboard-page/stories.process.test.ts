@@ -56,7 +56,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     expect(tab.page.url()).not.toContain("code=");
     await typed(`sed -i 's/"1"/"2"/' blueprint.toml && aether deploy blueprint.toml --strategy canary`);
     await tab.sees("Release 2 of web is observing", tab.region("Newest events"));
-    await tab.sees("web.2", tab.region("Running operations"));
+    await tab.sees(/release 2 of web/i, tab.region("Running operations"));
     await tab.picture("overview", 760);
   });
 
@@ -73,14 +73,14 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
   it("the used link still opens the page in the browser that used it", async () => {
     await tab.page.goto("about:blank");
     await tab.page.goto(usedLink);
-    await tab.sees("web.2", tab.region("Running operations"));
+    await tab.sees(/release 2 of web/i, tab.region("Running operations"));
   });
 
   it("a deployment shows both versions, and is paused, promoted and rolled back", async () => {
     for (let count = 0; count < 200; count++) await (await fetch(address)).text();
     await tab.link("Operations").click();
-    await tab.sees(/^web.2 of shop.*observing.*Application rollout/, tab.page.getByRole("row").nth(1));
-    await tab.page.getByRole("link", { name: "web.2 of shop" }).click();
+    await tab.sees(/^Release 2 of shop\/web.*observing.*Application rollout/, tab.page.getByRole("row").nth(1));
+    await tab.page.getByRole("link", { name: "Release 2 of shop/web" }).click();
     await tab.sees("Stable 95% Candidate 5%");
     await tab.sees(/Requests1\d\d/, tab.region("Both versions"));
     await tab.picture("deployment", 760);

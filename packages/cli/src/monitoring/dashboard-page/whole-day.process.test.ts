@@ -129,7 +129,7 @@ for (const [name, path, open] of browsers)
       await api.getByLabel("Strategy").selectOption("canary");
       await api.getByLabel("Canary steps, in percent").fill("50");
       await api.getByLabel("Time of each step").fill("1h");
-      await apply(/deploys api\.2(?!,)/);
+      await apply(/deploys release 2 of api(?!,)/);
       await tab.sees("Stable 50% Candidate 50%");
       const versions = async (): Promise<string> => {
         // Without the cookie that keeps a visitor on one side.

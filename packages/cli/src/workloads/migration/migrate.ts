@@ -20,22 +20,18 @@ export const run: Run = async (call, shell) => {
   await withConnection(call, shell, async ({ api }) => {
     const workload = await readTarget(api, name, shell);
     const instance = chooseInstance(workload, given);
+    const title = instance.fullName ?? instance.name;
     const staying = await listStayingSnapshots(workload.volumes, instance.name, (id) => clientOf(api).volumeBackups.get(id));
     for (const line of staying) shell.err(`warning: ${line}\n`);
     await confirmLeftBehind(shell, instance.migration?.leftBehind, call.switched("yes"));
     const id = await startMigration(api, { placement: instance.placement, to: call.text("to"), ...limits });
     if (call.switched("detach"))
-      return printResult(call, shell, { id }, `${instance.name} migrates; follow it: aether operation show ${id} --watch`);
-    const moved = await followMigration(api, id, instance.name, shell);
+      return printResult(call, shell, { id }, `${title} migrates; follow it: aether operation show ${id} --watch`);
+    const moved = await followMigration(api, id, title, shell);
     const took = humanDuration(Date.now() - startedAt);
     const pause = moved.pauseMs === null ? "" : `; it paused for ${moved.pauseMs} ms`;
     const checksum = moved.digest === null ? "" : `\nboth sides have the checksum ${moved.digest.slice(0, 16)}`;
-    printResult(
-      call,
-      shell,
-      moved,
-      `${instance.name} has migrated from ${moved.from} to ${moved.to} in ${took}${pause}${checksum}`,
-    );
+    printResult(call, shell, moved, `${title} has migrated from ${moved.from} to ${moved.to} in ${took}${pause}${checksum}`);
   });
   return exit.done;
 };

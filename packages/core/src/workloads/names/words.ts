@@ -30,12 +30,6 @@ export interface NameMatch {
   readonly fullName: string;
 }
 
-/** An id in a hint. */
-export interface HintedName {
-  readonly word: string;
-  readonly kind: NameKind;
-}
-
 /** "shop/db" and ".0.data". */
 export function splitEnding(word: string): { readonly name: string; readonly ending: string } {
   const dot = word.indexOf(".");
@@ -75,20 +69,14 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "site replicate|database show|volume (?:job cancel|(?:backup|snapshot) [a-z]+|(?!create|list|job|backup|snapshot)[a-z]+)",
 };
 
-/** A full stop after an id ends the sentence. A word before a slash is an application, and so the start of a full name. */
-const idPattern = String.raw`[a-z][a-z0-9-]*(?:\._?[a-z0-9-]+)*(?!\.?[\w/-])`;
-
-const hintPatterns: readonly (readonly [NameKind, RegExp])[] = [
-  ...nameKinds.map((kind) => [kind, new RegExp(`(?<=\\baether (?:${commandsByKind[kind]}) )${idPattern}`, "g")] as const),
-  ["volume", new RegExp(`(?<=--confirm-volume (?:\\S+,)?)${idPattern}`, "g")],
+const beforeNames: readonly (readonly [NameKind, RegExp])[] = [
+  ...nameKinds.map((kind) => [kind, new RegExp(`\\baether (?:${commandsByKind[kind]}) $`)] as const),
+  ["volume", /--confirm-volume (?:\S+,)?$/],
 ];
 
-/** Replaces the ids in the commands that a text suggests. The dashboard's buttons know only ids. */
-export const replaceHintedNames = (text: string, replace: (name: HintedName) => string): string =>
-  hintPatterns.reduce((result, [kind, pattern]) => result.replaceAll(pattern, (word) => replace({ word, kind })), text);
-
-export const findHintedNames = (text: string): readonly HintedName[] =>
-  hintPatterns.flatMap(([kind, pattern]) => Array.from(text.matchAll(pattern), ([word]) => ({ word, kind })));
+/** What a name stands for that follows this beginning of a command, such as "aether volume show ". Undefined if no name follows. */
+export const kindOfNextWord = (beginning: string): NameKind | undefined =>
+  beforeNames.find(([, pattern]) => pattern.test(beginning))?.[0];
 
 interface FullyNamed {
   readonly fullName?: string | undefined;
@@ -100,6 +88,10 @@ export const shownVolumeName = ({ id, fullName }: FullyNamed & { readonly id: st
 /** The name of the service or workload with this id, from the full name of its deployment or instance. */
 export const ownerName = (id: string, { fullName }: FullyNamed): string =>
   fullName === undefined ? id : splitEnding(fullName).name;
+
+/** The name of a workload's instance, given its id: "shop/db.0" for "db.0". */
+export const instanceName = ({ fullName }: FullyNamed, id: string): string =>
+  fullName === undefined ? id : fullName + splitEnding(id).ending;
 
 /** A thing's id, or its full name if people wrote another name than the id. */
 export const shownName = (id: string, fullName: string | undefined): string =>

@@ -8,6 +8,7 @@ import { isPast, may, state } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
 import type { Hit } from "../../text/search.ts";
 import { Command, Empty, Heading, Loaded, ThingLink } from "../basics.tsx";
+import { instanceName } from "@aether/core/internal/workloads/names/words";
 
 const titles = { terminal: "Terminal", files: "Files", screen: "Screen" };
 type Way = keyof typeof titles;
@@ -87,7 +88,7 @@ export function InstancePage({ way, id, command, children, atRest }: PageProps) 
             <>
               {chosen === undefined ? (atRest?.(workload, name) ?? <Empty>{name} is not running.</Empty>) : children(chosen)}
               <p class="next">
-                <span class="quiet">The same on the command line:</span> <Command text={command(name)} />
+                <span class="quiet">The same on the command line:</span> <Command text={command(instanceName(workload, name))} />
               </p>
             </>
           )}

@@ -8,7 +8,7 @@ import { aether } from "../../text/command.ts";
 import { Action } from "../action.tsx";
 import { Card, Status, ThingLink, Time } from "../basics.tsx";
 import { Table } from "../table.tsx";
-import { nameInApplication } from "@aether/core/internal/workloads/names/words";
+import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
 
 const runsMax = 4;
 
@@ -26,19 +26,19 @@ export const Jobs = ({ jobs }: { readonly jobs: readonly JobShown[] }) => (
           schedule === null ? `before a release of ${before.join(", ")}` : <code>{schedule}</code>,
         "Next run": ({ nextRunAt }) => nextRunAt !== null && <Time at={nextRunAt} />,
         "Last runs": ({ name }) => <Runs key={name} job={name} />,
-        Actions: ({ name, schedule, state }) => schedule !== null && state === "scheduled" && <RunNow job={name} />,
+        Actions: (job) => job.schedule !== null && job.state === "scheduled" && <RunNow job={job} />,
       }}
     />
   </Card>
 );
 
-export const RunNow = ({ job }: { readonly job: string }) => (
+export const RunNow = ({ job: { name: id, fullName: name = id } }: { readonly job: Pick<JobShown, "name" | "fullName"> }) => (
   <Action
     label="Run now"
-    command={aether`workload restart ${job}`}
-    path={apiPaths.workloads.restart(job)}
-    question={`Run ${job} now?`}
-    done={`${job} is starting.`}
+    command={aether`workload restart ${name}`}
+    path={apiPaths.workloads.restart(id)}
+    question={`Run ${shownName(id, name)} now?`}
+    done={`${shownName(id, name)} is starting.`}
   />
 );
 

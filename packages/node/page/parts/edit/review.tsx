@@ -16,8 +16,9 @@ import { Callout, Failure, Loaded } from "../basics.tsx";
 import { FitWarnings } from "../fit-warnings.tsx";
 import { CloseButton, Dialog, ProgressLine, type Progress } from "../form.tsx";
 import { Download, Patch } from "../patch.tsx";
-import { consentToAll, StakesList } from "../stakes.tsx";
+import { consentToAll, namesToConfirm, StakesList } from "../stakes.tsx";
 import { FaultList } from "./file-editor.tsx";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 type Plan = NonNullable<Planned["plan"]>;
 
@@ -116,8 +117,8 @@ const explainStalePlan = (problem: Problem): Problem =>
 
 /** Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing. */
 function formatCommand(draft: Draft, replace: boolean, plan: Plan | null): string {
-  const { confirmVolumes } = consentToAll(plan?.stakes);
-  return aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace} --confirm-volume ${confirmVolumes}`;
+  const volumeNames = namesToConfirm(plan?.stakes);
+  return aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace} --confirm-volume ${volumeNames}`;
 }
 
 async function applyPlan({ plan, uploads }: Planned, replace: boolean, work: Work): Promise<void> {
@@ -187,7 +188,7 @@ function Change({ of: { kind, name, action, keys, deployments } }: { readonly of
     <div class="patch">
       <h3>
         {verbs[action] ?? "Changes"} the {kind} {name}
-        {deployments.length > 0 && <span class="quiet"> · deploys {deployments.join(", ")}</span>}
+        {deployments.length > 0 && <span class="quiet"> · deploys {deployments.map(releaseTitle).join(", ")}</span>}
       </h3>
       {keys.length > 0 && (
         <pre role="group" aria-label={`Keys of ${name}`} tabIndex={0}>

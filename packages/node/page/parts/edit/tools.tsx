@@ -18,7 +18,7 @@ import type { ServiceList } from "../applications.tsx";
 import { Callout, type Children } from "../basics.tsx";
 import { Check, Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
-import { requireConsent, StakesOf } from "../stakes.tsx";
+import { agreedNames, requireConsent, StakesOf } from "../stakes.tsx";
 import { OwnerBadge, useOwner } from "./owner.tsx";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
@@ -129,7 +129,9 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
   const chosenBy = ({ placement = machines[0]!.placement }: Answers) => machines.find((each) => each.placement === placement);
   const commandOf = (answers: Answers): string => {
     const chosen = chosenBy(answers);
-    return chosen ? aether`workload migrate ${chosen.name} --to ${answers["to"]} --verify?${"verify" in answers}` : "";
+    return chosen
+      ? aether`workload migrate ${chosen.fullName ?? chosen.name} --to ${answers["to"]} --verify?${"verify" in answers}`
+      : "";
   };
   const run = async (answers: Answers): Promise<void> => {
     const id = randomHex(4);
@@ -323,7 +325,7 @@ export function GoBack({ service, previous, label = "Go back" }: GoBackProps) {
   return (
     <Action
       label={label}
-      command={({ to, agreed }) => aether`app rollback ${name} --to ${to} --confirm-volume ${agreed}`}
+      command={(answers) => aether`app rollback ${name} --to ${answers["to"]} --confirm-volume ${agreedNames(answers)}`}
       path={apiPaths.applications.revert(id)}
       run={run}
       question={`Return ${name} to an earlier release?`}

@@ -1,6 +1,6 @@
 /** The button for a remedy or an undo. It is derived from the command, so a new finding gets one without a change here. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { findHintedNames, type NameMatch } from "@aether/core/internal/workloads/names/words";
+import { kindOfNextWord, type NameKind, type NameMatch } from "@aether/core/internal/workloads/names/words";
 import type { ComponentChildren } from "preact";
 import { href } from "../../data/navigation.ts";
 import { state } from "../../data/state.ts";
@@ -28,8 +28,9 @@ export function RemedyButton(remedy: OfferedRemedy) {
   const found = dialog ?? plain ?? page;
   if (found === undefined) return <TerminalNote command={command} />;
   const Dialog = dialog && dialogs[dialog.path];
+  const kind = found.call.name === "" ? undefined : kindOfNextWord(`aether ${found.path} `);
   return (
-    <WithId key={command} command={command} call={found.call}>
+    <WithId key={command} kind={kind} call={found.call}>
       {(call) => [
         Dialog && <Dialog {...call} />,
         plain && <Plain request={plain.entry} call={call} remedy={remedy} />,
@@ -45,15 +46,13 @@ function TerminalNote({ command }: { readonly command: string }) {
 }
 
 interface WithIdProps {
-  readonly command: string;
+  readonly kind: NameKind | undefined;
   readonly call: Call;
   readonly children: (call: Call) => ComponentChildren;
 }
 
 /** Resolves a name such as `shop/db` as the command line does. An ambiguous one gets no button. */
-function WithId({ command, call, children }: WithIdProps) {
-  // Full names are passed over in hints, so the kind is found from the command without the application.
-  const kind = findHintedNames(command.replace(/\S+\//, ""))[0]?.kind;
+function WithId({ kind, call, children }: WithIdProps) {
   const path = kind === undefined ? null : withQuery(apiPaths.names.resolve, { names: call.name, kind });
   const { value } = useWorld<{ readonly names: readonly { readonly matches: readonly NameMatch[] }[] }>(path, []);
   if (kind === undefined) return <>{children(call)}</>;

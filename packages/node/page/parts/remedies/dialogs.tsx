@@ -51,8 +51,8 @@ const numberIn = (text = ""): number | undefined => (/^\d+$/.test(text) ? Number
 
 function Steer({ verb, ...named }: Call & { readonly verb: "rollback" | "promote" | "resume" }) {
   const service = useService(named);
-  const id = named.id.includes(".") ? named.id : service?.deployment?.id;
-  return id === undefined ? null : <Steering id={id} verbs={[verb]} />;
+  const deployment = named.id.includes(".") ? { id: named.id, fullName: named.name } : service?.deployment;
+  return deployment == null ? null : <Steering id={deployment.id} fullName={deployment.fullName} verbs={[verb]} />;
 }
 
 function RollBack(named: Call) {
@@ -61,7 +61,7 @@ function RollBack(named: Call) {
   if (service === undefined) return null;
   const { deployment, previous } = service;
   if (to === undefined && service.state === "deploying" && deployment !== null && deployment.state !== "draining")
-    return <Steering id={deployment.id} verbs={["rollback"]} />;
+    return <Steering id={deployment.id} fullName={deployment.fullName} verbs={["rollback"]} />;
   const release = to ?? previous;
   return release === null ? null : <GoBack service={service} previous={release} />;
 }

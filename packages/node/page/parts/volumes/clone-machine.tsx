@@ -6,16 +6,27 @@ import { aether } from "../../text/command.ts";
 import { activityText, timeName } from "../../text/volumes.ts";
 import { Action, type Running } from "../action.tsx";
 import { Field, Select, type Answers } from "../form.tsx";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { instanceName } from "@aether/core/internal/workloads/names/words";
 
 const pollMs = 500;
 
-export function CloneMachine({ name, instances }: { readonly name: string; readonly instances: readonly string[] }) {
+export function CloneMachine({
+  workload,
+  instances,
+}: {
+  readonly workload: WorkloadShown;
+  readonly instances: readonly string[];
+}) {
+  const { name } = workload;
   const instanceOf = (answers: Answers): string => answers["instance"] ?? instances[0] ?? name;
   return (
     <Action
       label="Clone now"
       question={`Make a new machine from ${name} as it is now?`}
-      command={(answers) => aether`workload clone ${instanceOf(answers)} ${answers["clone"] || "NAME"} --now`}
+      command={(answers) =>
+        aether`workload clone ${instanceName(workload, instanceOf(answers))} ${answers["clone"] || "NAME"} --now`
+      }
       path={apiPaths.vmSnapshots.clone(`${name}.0.new`)}
       run={(answers, running) => cloneNow(instanceOf(answers), answers["clone"] ?? "", running)}
       done={({ clone }) => `${clone} is a clone of ${name}.`}

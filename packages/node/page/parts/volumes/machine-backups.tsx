@@ -13,6 +13,7 @@ import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
 import { nameOf, replacedText } from "./actions.tsx";
 import { lossConsentIn, SeenAsLost } from "./seen-as-lost.tsx";
+import { instanceName } from "@aether/core/internal/workloads/names/words";
 
 type Props = Slots["workload.cards"];
 
@@ -40,7 +41,7 @@ function BackupCard({ workload, instance, title }: Props & { readonly instance: 
   const backUp = (
     <Action
       label="Back up now"
-      command={aether`workload backup create ${instance}`}
+      command={aether`workload backup create ${instanceName(workload, instance)}`}
       path={apiPaths.vmBackups.create(instance)}
       follow={`workload/${workload.name}`}
     />
@@ -91,7 +92,7 @@ const BackupTools = ({ workload, instance, disks, backup }: ToolsProps) => (
       <Action
         label="Run a drill"
         question={`Boot a copy of backup ${backup}?`}
-        command={aether`workload backup verify ${instance} --backup ${backup}`}
+        command={aether`workload backup verify ${instanceName(workload, instance)} --backup ${backup}`}
         path={apiPaths.vmBackups.drill(instance)}
         body={() => ({ backup })}
         follow={`workload/${workload.name}`}
@@ -103,7 +104,7 @@ const BackupTools = ({ workload, instance, disks, backup }: ToolsProps) => (
       label="Restore"
       question={`Restore ${instance} from backup ${backup}?`}
       kind="danger"
-      command={aether`workload restore ${instance} --backup ${backup} --keep-definition`}
+      command={aether`workload restore ${instanceName(workload, instance)} --backup ${backup} --keep-definition`}
       path={apiPaths.vmBackups.restore(instance)}
       body={(answers) => ({ backup, ...lossConsentIn(answers) })}
       follow={`workload/${workload.name}`}

@@ -11,6 +11,7 @@ import { Check, Field, Select, type Answers } from "../form.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
 import { CloneMachine } from "./clone-machine.tsx";
+import { instanceName } from "@aether/core/internal/workloads/names/words";
 
 type Props = Slots["workload.cards"];
 
@@ -19,7 +20,8 @@ const captures = { stopped: "the machine was off", quiesced: "frozen by the gues
 export const MachineSnapshots = ({ workload }: Props) =>
   workload.kind === "vm" && workload.volumes.length > 0 ? <SnapshotCard workload={workload} /> : null;
 
-function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Props) {
+function SnapshotCard({ workload }: Props) {
+  const { name, volumes, attachedVolumes = [] } = workload;
   const read = useWorld<{ readonly snapshots: readonly VmSnapshotShown[] }>(apiPaths.vmSnapshots.list(name), [
     "vm-snapshot",
     "volume-backup",
@@ -31,7 +33,9 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
     <Action
       label="Take a snapshot"
       question={`Take a snapshot of ${name}?`}
-      command={(answers) => aether`workload snapshot create ${instanceOf(answers)} --name ${answers["name"]}`}
+      command={(answers) =>
+        aether`workload snapshot create ${instanceName(workload, instanceOf(answers))} --name ${answers["name"]}`
+      }
       path={(answers) => apiPaths.vmSnapshots.take(`${instanceOf(answers)}.${answers["name"]}`)}
       method="PUT"
       follow={`workload/${name}`}
@@ -45,7 +49,7 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
     </Action>
   );
   return (
-    <Card title="Snapshots" tools={[take, <CloneMachine name={name} instances={instances} />]}>
+    <Card title="Snapshots" tools={[take, <CloneMachine workload={workload} instances={instances} />]}>
       <Loaded read={read}>
         {({ snapshots }) => (
           <Table
@@ -59,7 +63,7 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
               Taken: ({ at }) => <Time at={at} />,
               Holds: ({ consistency }) => captures[consistency],
               Problem: ({ unusable }) => unusable,
-              Actions: (snapshot) => rowTools(<SnapshotTools workload={name} snapshot={snapshot} />),
+              Actions: (snapshot) => rowTools(<SnapshotTools workload={workload} snapshot={snapshot} />),
             }}
           />
         )}
@@ -68,7 +72,7 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
   );
 }
 
-function SnapshotTools({ workload, snapshot }: { readonly workload: string; readonly snapshot: VmSnapshotShown }) {
+function SnapshotTools({ workload, snapshot }: Props & { readonly snapshot: VmSnapshotShown }) {
   const { instance, name, changes, unusable } = snapshot;
   const id = `${instance}.${name}`;
   return (
@@ -80,23 +84,25 @@ function SnapshotTools({ workload, snapshot }: { readonly workload: string; read
             question={`Put ${instance} back to ${name}?`}
             kind="danger"
             command={({ keep }) =>
-              aether`workload restore ${instance} --snapshot ${name} --keep-definition?${keep !== undefined}`
+              aether`workload restore ${instanceName(workload, instance)} --snapshot ${name} --keep-definition?${keep !== undefined}`
             }
             path={apiPaths.vmSnapshots.revert(id)}
             body={({ keep }) => ({ keepDefinition: keep !== undefined })}
-            follow={`workload/${workload}`}
+            follow={`workload/${workload.name}`}
           >
             <p>The machine stops, and all that it has written since then is lost. Attached volumes keep their data.</p>
             {changes.length > 0 && <Check label={`Keep its present ${changes.join(", ")}`} name="keep" />}
-            <TypedName name={workload} />
+            <TypedName name={workload.name} />
           </Action>
           <Action
             label="Clone"
             question={`Make a new machine from ${name}?`}
-            command={({ clone }) => aether`workload clone ${instance} ${clone || "NAME"} --snapshot ${name}`}
+            command={({ clone }) =>
+              aether`workload clone ${instanceName(workload, instance)} ${clone || "NAME"} --snapshot ${name}`
+            }
             path={apiPaths.vmSnapshots.clone(id)}
             body={({ clone }) => ({ workload: clone })}
-            follow={`workload/${workload}`}
+            follow={`workload/${workload.name}`}
           >
             <Field label="Name of the new workload" name="clone" required hint="It gets its own disks, addresses and identity." />
           </Action>
@@ -106,10 +112,10 @@ function SnapshotTools({ workload, snapshot }: { readonly workload: string; read
         label="Remove"
         question={`Remove snapshot ${name}?`}
         kind="danger"
-        command={aether`workload snapshot remove ${instance} ${name}`}
+        command={aether`workload snapshot remove ${instanceName(workload, instance)} ${name}`}
         path={apiPaths.vmSnapshots.remove(id)}
         method="DELETE"
-        follow={`workload/${workload}`}
+        follow={`workload/${workload.name}`}
       >
         <p>The machine's present disks stay as they are.</p>
       </Action>

@@ -15,7 +15,7 @@ import { backUpDatabase, sparingDatabases } from "./databases.ts";
 import { hasFiles } from "./two-parts.ts";
 import { packSecrets } from "./data-secrets.ts";
 import { betweenHooks } from "./hooks.ts";
-import { hostOf, type Job } from "./job.ts";
+import { hostOf, nameIn, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { backupsFor } from "./ownership.ts";
@@ -64,10 +64,11 @@ export async function refuseOverEarlier(job: Job, stored: readonly Stored[], vol
   // A shared repository that this cluster has never used may have anything.
   if (!hasEarlier && !(storage?.probesShared === true && (await job.repositories.exists(sharedRepository)))) return;
   if (vm === undefined) job.outcome.backups = listed(earlier);
-  const restore = vm === undefined ? `volume restore ${volume}` : `workload restore ${vm.instance}`;
-  const goOn = vm === undefined ? `volume backup create ${volume}` : `workload backup create ${vm.instance}`;
+  const name = nameIn(job.order, volume);
+  const restore = vm === undefined ? `volume restore ${name}` : `workload restore ${vm.instance}`;
+  const goOn = vm === undefined ? `volume backup create ${name}` : `workload backup create ${vm.instance}`;
   throw new Error(
-    `${volume} began empty, and the repository ${hasEarlier ? "has" : "may have"} backups of an earlier one, so the schedule waits; ` +
+    `${name} began empty, and the repository ${hasEarlier ? "has" : "may have"} backups of an earlier one, so the schedule waits; ` +
       `to get that data back: aether ${restore}; to go on with the new: aether ${goOn}`,
   );
 }

@@ -96,6 +96,9 @@ export interface Job extends Instances, VolumeAccess {
 export const writtenBy = (order: JobOrder): readonly JobVolume[] =>
   order.disks?.map((disk, at) => ({ ...disk, volume: order.vm?.clone?.disks[at] ?? disk.volume })) ?? [order];
 
+/** A volume of the job as people know it. The order has only the name of its own. */
+export const nameIn = ({ volume, fullName = volume }: JobOrder, id = volume): string => (id === volume ? fullName : id);
+
 export const readsOnlyRepository = ({ task }: JobOrder): boolean => task.kind === "list" || task.kind === "read";
 
 /** The volumes that the job may bring to this node from another. */

@@ -18,7 +18,7 @@ import { mayBeInMemory } from "../drivers/in-memory.ts";
 import { diskOf, hasDisk } from "../drivers/limited-folder.ts";
 import { clonesOf } from "../drivers/xfs-file.ts";
 import { reserveOf, roomIn, whileRoomLasts } from "./disk-space-guard.ts";
-import type { Job } from "./job.ts";
+import { nameIn, type Job } from "./job.ts";
 import { captureMoment } from "./moment.ts";
 
 /** A forecast that is younger than this, or than its own search, is not worth another search. */
@@ -78,7 +78,7 @@ export async function withCapture(
     }
   };
   const measure = async () => (inside === undefined ? null : roomIn(place));
-  await whileRoomLasts(measure, guarded, `${job.order.volume}, where the copies of changed files lie; raise its size`);
+  await whileRoomLasts(measure, guarded, `${nameIn(job.order)}, where the copies of changed files lie; raise its size`);
 }
 
 async function refuseWithoutRoom(job: Job, scratch: string, bytes: number, largest: Inode): Promise<void> {
@@ -88,7 +88,7 @@ async function refuseWithoutRoom(job: Job, scratch: string, bytes: number, large
   reportBusyFile(job, largest);
   const room = `need ${bytesText(bytes)}, and its disk can spare ${bytesText(spareBytes)}`;
   throw new Error(
-    `the changes of ${job.order.volume} ${room}; the largest is ${describe(largest)}; make room, or ${busyFileRemedy}`,
+    `the changes of ${nameIn(job.order)} ${room}; the largest is ${describe(largest)}; make room, or ${busyFileRemedy}`,
   );
 }
 
@@ -129,7 +129,7 @@ export async function endCapture(
 
 function pauseTooLong({ order }: Job, pauseMs: number, busyFile: Inode | undefined): Error {
   const needed = spanText(Math.ceil(pauseMs / 1_000) * 1_000);
-  const fact = `${order.volume} would need a pause of ${needed}, and max_pause is ${spanText(order.policy.maxPauseMs)}`;
+  const fact = `${nameIn(order)} would need a pause of ${needed}, and max_pause is ${spanText(order.policy.maxPauseMs)}`;
   if (busyFile !== undefined) return new Error(`${fact}: ${describe(busyFile)} keeps changing; ${busyFileRemedy}`);
   return new Error(`${fact}: its files take that long to search; raise max_pause, or move it to a disk with snapshots`);
 }

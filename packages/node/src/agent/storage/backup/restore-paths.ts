@@ -11,7 +11,7 @@ import { copyTree, scratchFolder } from "../drivers/folder-content.ts";
 import { hasDisk } from "../drivers/limited-folder.ts";
 import { excludedIn, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
-import type { Job } from "./job.ts";
+import { nameIn, type Job } from "./job.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Restic } from "./restic.ts";
 import { findBackup, keepExcluded, noteOriginOf } from "./restore.ts";
@@ -68,9 +68,7 @@ async function findItems(job: Job, restic: Restic, source: Source, written: read
     const entry = entries.get(path);
     if (entry === undefined) {
       const { message } = notInBackup(source, path);
-      throw new Error(
-        `${message}; see: aether volume backup show ${job.order.fullName ?? job.order.volume} --backup ${source.id.slice(0, 8)}`,
-      );
+      throw new Error(`${message}; see: aether volume backup show ${nameIn(job.order)} --backup ${source.id.slice(0, 8)}`);
     }
     const endings = entry.type === "file" ? listJournalEndings(path, await readHeader(restic, entry)) : [];
     items.push({ path, endings });

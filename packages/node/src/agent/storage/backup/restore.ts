@@ -12,7 +12,7 @@ import { excludedIn, notInBackup } from "./exclusions.ts";
 import { unpackSecrets } from "./data-secrets.ts";
 import { databaseOf } from "./database-tags.ts";
 import { graft } from "./graft.ts";
-import { diskFile, type Job } from "./job.ts";
+import { diskFile, nameIn, type Job } from "./job.ts";
 import { disksOf } from "./machine-tags.ts";
 import { claimBackups } from "./ownership.ts";
 import { keepReplacedData } from "./replaced-data.ts";
@@ -112,7 +112,6 @@ export async function keepExcluded(job: Job, folders: readonly string[], stage: 
 
 /** From then on the job works in the repository that has it. */
 export async function findBackup(job: Job, from: string, backup: string): Promise<Source> {
-  const { volume } = job.order;
   job.reportProgress({ step: "reading the repository" });
   const all = await job.repositories.listPresent();
   const [stored, other] = claimBackups(job.order, all, from).filter((each) => partsOf(each).some((id) => id.startsWith(backup)));
@@ -122,7 +121,7 @@ export async function findBackup(job: Job, from: string, backup: string): Promis
   }
   const count = stored === undefined ? "no" : "more than one";
   throw new Error(
-    `the repository has ${count} backup ${backup} of ${from}; see: aether volume backup list ${job.order.fullName ?? volume} --refresh`,
+    `the repository has ${count} backup ${backup} of ${nameIn(job.order, from)}; see: aether volume backup list ${nameIn(job.order)} --refresh`,
   );
 }
 

@@ -6,7 +6,7 @@ import type { BackupDatabase } from "@aether/core/internal/storage/job/shapes";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { roomIn, whileRoomLasts } from "../backup/disk-space-guard.ts";
-import type { Job } from "../backup/job.ts";
+import { nameIn, type Job } from "../backup/job.ts";
 import { sumBytes } from "../backup/repositories/files.ts";
 import { drillStage } from "./drill.ts";
 import type { Source } from "../backup/stored-files.ts";
@@ -35,7 +35,7 @@ export async function stageDatabase(job: Job, restore: DatabaseRestore): Promise
   const { replay } = restore;
   if (service === undefined)
     throw new Error(
-      `only the service of ${volume} has the programs that prepare a database's backup; deploy it, and restore again`,
+      `only the service of ${nameIn(job.order)} has the programs that prepare a database's backup; deploy it, and restore again`,
     );
   const log = replay !== undefined && replay.pieces.length > 0 ? replay : undefined;
   await (log === undefined ? restore.downloadBase(job.signal) : downloadWithLog(job, restore, log));

@@ -1,7 +1,7 @@
 /** Opens the repository of a backup, and makes it if it is missing. */
 import { locateRepository, sharedRepository } from "@aether/core/internal/storage/job/repository-names";
 import { isFolder } from "../../drivers/folder-content.ts";
-import type { Job } from "../job.ts";
+import { nameIn, type Job } from "../job.ts";
 import { lacksRepository, type Restic } from "../restic.ts";
 import { StoreSlots } from "../store-slots.ts";
 import { addOperatorKey } from "./keys.ts";
@@ -37,9 +37,9 @@ async function probe({ order, signal }: Job, restic: Restic): Promise<void> {
 
 /** `cause`: restic's error that says that there is none. */
 async function makeRepository(job: Job, restic: Restic, cause: unknown): Promise<void> {
-  const { volume, policy, mayInit, storage } = job.order;
+  const { policy, mayInit, storage } = job.order;
   const address = policy.repository?.location ?? "";
-  const forget = `aether volume backup list ${volume} --forget-missing`;
+  const forget = `aether volume backup list ${nameIn(job.order)} --forget-missing`;
   // Without the repository of the volume's last backup, the folder may be a mount point on which nothing is mounted.
   const isGone = !mayInit || (storage?.witness !== undefined && !(await job.repositories.exists(storage.witness)));
   const location = locateRepository(address, storage?.witness ?? sharedRepository);

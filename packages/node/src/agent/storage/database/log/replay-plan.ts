@@ -5,7 +5,7 @@ import type { ReplayPlan } from "@aether/core/internal/storage/database/history"
 import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import { logLagMsMax } from "@aether/core/internal/storage/database/limits";
 import type { Outcome } from "@aether/core/internal/storage/job/shapes";
-import type { Job } from "../../backup/job.ts";
+import { nameIn, type Job } from "../../backup/job.ts";
 import { claimBackups, type Claimed } from "../../backup/ownership.ts";
 import { markLeftBehind } from "../../backup/restore-notes.ts";
 import { partsOf } from "../../backup/two-parts.ts";
@@ -96,6 +96,6 @@ function explainMissingTime(job: Job, logs: readonly VolumeLog[], at: number): E
 }
 
 function explainNoLog(job: Job): Error {
-  const advice = `restore a backup by its id; see: aether volume backup list ${job.order.fullName ?? job.order.volume} --refresh`;
+  const advice = `restore a backup by its id; see: aether volume backup list ${nameIn(job.order)} --refresh`;
   return failReplay(job, "no_log", `the repository has no backup with a database's log; ${advice}`);
 }

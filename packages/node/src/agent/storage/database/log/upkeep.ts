@@ -1,6 +1,6 @@
 /** Checks the logs of a volume's database, and removes what its window no longer needs (docs/internals/storage.md). */
 import { restoreWindowMsOf } from "@aether/core/internal/storage/database/window";
-import type { Job } from "../../backup/job.ts";
+import { nameIn, type Job } from "../../backup/job.ts";
 import { isRemovable, type Claimed } from "../../backup/ownership.ts";
 import { DamagedPiece } from "./store.ts";
 import { isPresentLog, openLog, type VolumeLog } from "./volume-logs.ts";
@@ -15,7 +15,7 @@ export async function verifyLogs(job: Job, logs: readonly VolumeLog[], percent: 
       await (await openLog(job, log)).read(sample, {});
     } catch (cause) {
       if (!(cause instanceof DamagedPiece)) throw cause;
-      const volumeName = job.order.fullName ?? job.order.volume;
+      const volumeName = nameIn(job.order);
       const remedy = `delete that file, which leaves a gap up to the next backup, and run: aether volume backup create ${volumeName}`;
       throw new Error(`${cause.message}; no restore gets past it, so ${remedy}`, { cause });
     }
