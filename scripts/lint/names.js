@@ -11,7 +11,6 @@ const exceptions = {
   "a test": /\.test\.ts$|\/testing\//,
   "an agent knows only ids": /\/node\/src\/agent\/|\/cli\/src\/cluster\/agent\/leave\.ts$/,
   "the lowest domain cannot read names": /\/core\/src\/cluster\//,
-  "a backup of the cluster holds ids": /\/cli\/src\/cluster\/(?:backup\/plan-text|bootstrap\/left-behind)\.ts$/,
   "keys and assertions are not for users": /\/state\.ts$/,
   "a standalone volume's id is its name": /\/storage\/volume\/(?:create|attach|detach|grow)\.ts$/,
   "a file's own words have no ids": /\/compose\/convert\/|\/workloads\/spec\//,

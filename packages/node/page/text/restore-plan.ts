@@ -1,21 +1,21 @@
 /** What a restore of the cluster's state would do, in words. */
 import type { ChangedBackupThing, RestorePlan } from "@aether/core/internal/cluster/backup-job/shapes";
-import { releaseTitle } from "@aether/core/internal/workloads/names/words";
+import { nameInPlan, releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export type Plan = typeof RestorePlan.Type;
 
 export const listEffects = (plan: Plan): readonly string[] => [
-  ...(plan.disrupted ?? []).map(({ name, effect }) => `${name} would be ${effect}`),
+  ...(plan.disrupted ?? []).map(({ name, effect }) => `${nameInPlan(plan, name)} would be ${effect}`),
   ...(plan.deployments ?? []).flatMap(({ service, rolledBack, returnsTo }) => [
-    ...(rolledBack === null ? [] : [`${releaseTitle(rolledBack)} would be rolled back`]),
-    ...(returnsTo === null ? [] : [`${service} would return to ${returnsTo}`]),
+    ...(rolledBack === null ? [] : [`${releaseTitle(nameInPlan(plan, rolledBack))} would be rolled back`]),
+    ...(returnsTo === null ? [] : [`${nameInPlan(plan, service)} would return to ${returnsTo}`]),
   ]),
   ...(plan.closedEntrances ?? []).map((node) => `the entrance ${node} would close`),
   ...(plan.revertedSecrets ?? []).map(
     ({ name, removed, usedBy }) =>
       `the secret ${name} of ${usedBy.join(", ")} would ${removed ? "be removed" : "get its earlier value"}`,
   ),
-  ...(plan.missingVolumes ?? []).map((volume) => `the volume ${volume} is gone`),
+  ...(plan.missingVolumes ?? []).map((volume) => `the volume ${nameInPlan(plan, volume)} is gone`),
   ...(plan.missingArtifacts ?? []).map(({ file }) => `the artifact ${file} is gone`),
 ];
 

@@ -58,6 +58,8 @@ export interface Drilled extends DatabaseChecks {
   /** With a recovery file: how many volumes were restored, and those that no policy covers. */
   readonly volumes?: number;
   readonly uncovered?: readonly string[];
+  /** The names of the volumes, by id. */
+  readonly volumeNames?: Readonly<Record<string, string>>;
   readonly tookMs: number;
   /** What was found; "" when all is as it should be. */
   readonly why: string;

@@ -72,7 +72,8 @@ export async function drillVolumes(
   recovery: Recovery,
   backup: OpenedPlace & { readonly repository: string },
 ) {
-  const { configuration } = (await readBackedUpCluster(recovery, backup)).row;
+  const { row, nameOfVolume } = await readBackedUpCluster(recovery, backup);
+  const { configuration } = row;
   const policy = volumeBackupIn(configuration);
   const sections = {
     cluster: { name: recovery.name, size: 1 },
@@ -107,6 +108,7 @@ export async function drillVolumes(
   ]);
   return {
     volumes: restored.volumes.length - restored.notBack.length,
+    volumeNames: Object.fromEntries(restored.volumes.map(({ volume }) => [volume, nameOfVolume(volume)])),
     ...checks,
     uncovered: restored.notBack.flatMap(({ volume }) => (expected.has(volume) ? [] : volume)),
     faults: [

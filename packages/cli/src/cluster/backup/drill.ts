@@ -71,12 +71,14 @@ async function drillOnce(call: Invocation, shell: Shell, source: DrillSource, ru
   await sweepDrills();
   const drilled = await inThrowAwayCluster(call, shell, source, running);
   const recorded = await record(call, shell, source, drilled);
-  for (const volume of drilled.uncovered ?? []) shell.err(`warning: ${volume} has no backup, and a rebuild would lose it\n`);
+  const nameOf = (volume: string): string => drilled.volumeNames?.[volume] ?? volume;
+  for (const volume of drilled.uncovered ?? [])
+    shell.err(`warning: ${nameOf(volume)} has no backup, and a rebuild would lose it\n`);
   for (const volume of drilled.checkedDatabases ?? [])
-    shell.err(`the database in ${volume} has started, and all its tables were read\n`);
+    shell.err(`the database in ${nameOf(volume)} has started, and all its tables were read\n`);
   for (const { volume, why } of drilled.unstartedDatabases ?? [])
     shell.err(
-      `warning: the database in ${volume} was not started, so only its backup and its log are verified: ${printable(why)}\n`,
+      `warning: the database in ${nameOf(volume)} was not started, so only its backup and its log are verified: ${printable(why)}\n`,
     );
   printResult(call, shell, { ...drilled, recorded }, drilledText(drilled, recorded));
   return drilled.sound ? exit.done : exit.failed;

@@ -7,7 +7,7 @@ import type { RestorePlan } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
-import { releaseTitle } from "@aether/core/internal/workloads/names/words";
+import { nameInPlan, releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export interface ShownField {
   readonly field: string;
@@ -29,6 +29,7 @@ export interface ShownPlan extends Pick<
   | "disrupted"
   | "deployments"
   | "missingVolumes"
+  | "names"
   | "missingArtifacts"
   | "stakes"
   | "revertedSecrets"
@@ -73,17 +74,18 @@ const effects = {
 
 function formatWarnings(plan: ShownPlan, paint: Paint): readonly string[] {
   const { disrupted = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
+  const nameOf = (id: string): string => nameInPlan(plan, id);
   const lists = [
     (plan.goesOn ?? []).map(({ what }) => printable(what)),
     deployments.flatMap(({ service, rolledBack, returnsTo }) => [
-      ...(rolledBack === null ? [] : [`${releaseTitle(rolledBack)} is rolled back`]),
-      ...(returnsTo === null ? [] : [`service ${service} returns to ${printable(returnsTo)} by a deployment`]),
+      ...(rolledBack === null ? [] : [`${releaseTitle(nameOf(rolledBack))} is rolled back`]),
+      ...(returnsTo === null ? [] : [`service ${nameOf(service)} returns to ${printable(returnsTo)} by a deployment`]),
     ]),
-    disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),
+    disrupted.map(({ name, effect }) => `workload ${nameOf(name)} ${effects[effect]}`),
     (plan.closedEntrances ?? []).map((node) => `entrance ${node} closes, and serves no more visitors`),
     (plan.revertedSecrets ?? []).map(formatRevertedSecret),
     (plan.stakes?.volumes ?? []).map(formatVolumeAtStake),
-    missingVolumes.map((id) => `volume ${id}: a backup holds no data, and its instance waits without it`),
+    missingVolumes.map((id) => `volume ${nameOf(id)}: a backup holds no data, and its instance waits without it`),
     missingArtifacts.map(({ digest, file }) => `artifact ${shortDigest(digest)} (${printable(file)}) is on no member`),
   ];
   return [

@@ -31,6 +31,7 @@ type Describe = (
   isGone: Test,
   hasRepository: Test,
   applications: ReadonlyMap<string, string>,
+  nameOfVolume: (id: string) => string,
 ) => LooseEnd | null;
 type Workload = {
   readonly spec: {
@@ -55,17 +56,18 @@ const descriptions: Readonly<Record<string, Describe>> = {
   },
   entrance: (id, { settings, closing }: { settings: EntranceSettings; closing: boolean }, isGone) =>
     closing || !isGone(id) ? null : describeEntrance(id, settings),
-  volume: (id, row: VolumeRow, isGone, hasRepository, applications) => {
+  volume: (id, row: VolumeRow, isGone, hasRepository, applications, nameOfVolume) => {
     if (!row.used || !isGone(row.node) || isShared(row.driver)) return null;
-    const what = `the data of volume ${id}, which was on ${row.node}`;
+    const name = nameOfVolume(id);
+    const what = `the data of volume ${name}, which was on ${row.node}`;
     const user = row.shortName === undefined ? writerOf({ id, row }) : id;
     const application = applications.get(user);
-    const command = application === undefined ? commandLine("volume restore", id) : commandLine("app restore", application);
+    const command = application === undefined ? commandLine("volume restore", name) : commandLine("app restore", application);
     return hasRepository(user)
       ? { what, command }
       : {
           what: `${what}; its workload names no repository, so it waits until you give the data up`,
-          command: commandLine("volume remove", id),
+          command: commandLine("volume remove", name),
         };
   },
   workload: (id, { spec, state }: Workload, _isGone, hasRepository) =>
@@ -104,6 +106,7 @@ export function leftBehind(
   agents = 0,
   hasMemberEntrances = false,
   hasDefaultPolicy = false,
+  nameOfVolume = (id: string): string => id,
 ): readonly LooseEnd[] {
   const missing = hasMemberEntrances ? things.filter((thing) => !isUsualMemberEntrance(thing)) : things;
   const byNoun = Map.groupBy(missing, ({ noun }) => noun);
@@ -128,6 +131,7 @@ export function leftBehind(
     (node: string) => !restoredAgents.has(node),
     (workload: string) => backedUp.has(workload),
     mapApplications(byNoun.get(services.name) ?? [], byNoun.get(workloads.name) ?? []),
+    nameOfVolume,
   ] as const;
   const described = Object.entries(descriptions).flatMap(([noun, describe]) =>
     (byNoun.get(noun) ?? []).flatMap(({ id, wanted }) => describe(id, wanted as never, ...tests) ?? []),

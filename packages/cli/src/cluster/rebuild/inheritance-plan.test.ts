@@ -27,6 +27,7 @@ it("the plan says which way each volume comes back, and waits for the old cluste
       ["files.0.data", onDisk("disk-000b")],
       ["cache.0.data", { driver: "folder", used: true, wanted: "kept" }],
     ]),
+    nameOfVolume: (id: string) => id.replace("db", "shop/db"),
   } as unknown as BackedUpCluster;
   const shell = { env: { HCLOUD_TOKEN: fakeDefaults.token, AETHER_HETZNER_ENDPOINT: served.url } } as unknown as Shell;
   const plan = () => planInheritance(old, { cluster: { name: cluster.name }, cloud }, shell);
@@ -36,7 +37,7 @@ it("the plan says which way each volume comes back, and waits for the old cluste
   expect(await plan()).toMatchObject({
     refusal: undefined,
     lines: [
-      "db.0.data: from its disk disk-000a, as it is now",
+      "shop/db.0.data: from its disk disk-000a, as it is now",
       "files.0.data: from its newest backup, if it has one: disk-000b cannot be adopted",
       "cache.0.data: from its newest backup, if it has one",
     ],

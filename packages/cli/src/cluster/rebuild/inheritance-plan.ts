@@ -24,7 +24,7 @@ export async function planInheritance(old: BackedUpCluster, sections: Sections, 
   const volumes = used.map(([id, row]) => ({ volume: id, from: describeSource(row, diskSizes) }));
   const lines = [
     ...resources.map((resource) => `it keeps the ${resourceText(resource)}`),
-    ...volumes.map(({ volume, from }) => printable(`${volume}: ${from}`)),
+    ...volumes.map(({ volume, from }) => printable(`${old.nameOfVolume(volume)}: ${from}`)),
     ...warnings.map((warning) => `warning: ${warning}`),
     ...(refusal === undefined ? [] : [`warning: ${refusal.message}; ${refusal.hint}`]),
   ];

@@ -22,6 +22,10 @@ import type { Profile } from "@aether/core/internal/kernel/labels";
 import { cloudDisks, type CloudDiskRow } from "@aether/core/internal/storage/cloud-disk/state";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
 import { volumes as volumeTable } from "@aether/core/internal/storage/volume/state";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { nameManyVolumes } from "@aether/core/internal/workloads/names/resolve";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 
 /** The cluster as its backup has it. */
 export interface BackedUpCluster {
@@ -31,6 +35,8 @@ export interface BackedUpCluster {
   readonly profiles: ReadonlyMap<string, Profile>;
   readonly disks: ReadonlyMap<string, CloudDiskRow>;
   readonly volumes: ReadonlyMap<string, VolumeRow>;
+  /** The name that a volume had, by its id. */
+  readonly nameOfVolume: (id: string) => string;
   readonly commit: string;
   readonly at: number;
 }
@@ -69,6 +75,9 @@ export async function fetchBackedUpCluster(recovery: Recovery, place: BackupPlac
   }
 }
 
+/** The names of volumes follow from these. */
+const namingTables = [volumeTable, workloads, services];
+
 /** Refuses a backup whose secrets the file does not open, because no volume could be restored without them. */
 export function readBackedUpCluster(
   { name, clusterSecret }: Recovery,
@@ -80,6 +89,7 @@ export function readBackedUpCluster(
     const profiles = new Map<string, Profile>();
     const disks = new Map<string, CloudDiskRow>();
     const volumes = new Map<string, VolumeRow>();
+    const named = new MemoryWorld(namingTables);
     const keyIds: string[] = [];
     for await (const { noun, stored } of reader.rows(commit)) {
       if (noun === clusters.name) row = stored.row as ClusterRow;
@@ -87,6 +97,7 @@ export function readBackedUpCluster(
       if (noun === agents.name && isMemberName(stored.id)) profiles.set(stored.id, (stored.row as AgentRow).profile);
       if (noun === cloudDisks.name) disks.set(stored.id, stored.row as CloudDiskRow);
       if (noun === volumeTable.name) volumes.set(stored.id, stored.row as VolumeRow);
+      if (namingTables.some((table) => table.name === noun)) named.put(noun, stored);
       if (noun === secrets.name) keyIds.push(...[(stored.row as SecretRow).sealed?.keyId ?? []].flat());
     }
     if (row?.name !== name)
@@ -97,7 +108,8 @@ export function readBackedUpCluster(
         "the recovery file does not open the backup's secrets: the cluster secret was rotated between the two",
         "take the recovery file of that time, or name a commit of this file's time: --from-backup COMMIT",
       );
-    return { row, addresses, profiles, disks, volumes, commit, at: (await reader.manifest(commit)).at };
+    const { at } = await reader.manifest(commit);
+    return { row, addresses, profiles, disks, volumes, nameOfVolume: nameManyVolumes(named), commit, at };
   });
 }
 

@@ -212,7 +212,7 @@ describe.skipIf(pathOf("restic") === undefined || !existsSync(postgresPrograms))
     await aether("app", "expire", "trial", "--yes");
     await aether("backup", "recovery-file", at("shop.recovery"));
     const printed = await aether("backup", "drill", "--recovery-file", at("shop.recovery"));
-    expect(printed).toContain("the database in db.0.data has started, and all its tables were read");
+    expect(printed).toContain("the database in shop/db.0.data has started, and all its tables were read");
   });
 
   it("comes back with the rows of its log when the whole cluster is lost", async () => {

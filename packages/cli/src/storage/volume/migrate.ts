@@ -22,6 +22,7 @@ import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { nameFor } from "../../base/terminal/command.ts";
+import { nameInPlan } from "@aether/core/internal/workloads/names/words";
 
 export const run: Run = async (call, shell) => {
   const volume = call.arg("volume");
@@ -36,7 +37,7 @@ export const run: Run = async (call, shell) => {
   const migrate = async (api: Api): Promise<void> => {
     const { volumeMigrations } = clientOf(api);
     const plan = await volumeMigrations.plan(volume, { query: { ...goal, ...storage, cold: String(cold) } });
-    const text = planText(plan, await nameMoved(api, plan));
+    const text = planText(plan);
     if (call.switched("dry-run")) return printResult(call, shell, plan, [text, ...leftBehindLines(plan.leftBehind)].join("\n"));
     await confirmLeftBehind(shell, plan.leftBehind, call.switched("yes"));
     const id = randomBytes(4).toString("hex");
@@ -75,14 +76,14 @@ function parseKeep(call: Invocation): number | undefined {
 const storageText = ({ driver, location }: Storage): string =>
   location === undefined || isOnCloudDisk(driver) ? driver : `${driver} at ${location}`;
 
-const nameMoved = (api: Api, { volumes }: Pick<MovePlanShown | MoveShown, "volumes">): Promise<(id: string) => string> =>
+const nameMoved = (api: Api, { volumes }: MoveShown): Promise<(id: string) => string> =>
   lookUpFullNames(
     api,
     "volume",
     volumes.map(({ id }) => id),
   );
 
-function planText(plan: MovePlanShown, nameOf: (id: string) => string): string {
+function planText(plan: MovePlanShown): string {
   const { mode, from, to, volumes } = plan;
   const instance = formatUsers(plan);
   const how = {
@@ -95,7 +96,7 @@ function planText(plan: MovePlanShown, nameOf: (id: string) => string): string {
   return [
     ...volumes.map((each) => {
       const way = `${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`;
-      return `${nameOf(each.id)} (${volumeSizeText(each.sizeBytes)}): ${way}`;
+      return `${nameInPlan(plan, each.id)} (${volumeSizeText(each.sizeBytes)}): ${way}`;
     }),
     how[mode],
   ].join("\n");

@@ -199,6 +199,8 @@ const impact = {
   closedEntrances: Schema.optionalKey(Schema.Array(Text)),
   /** Their records would come back, without their data. */
   missingVolumes: Schema.optionalKey(Schema.Array(Text)),
+  /** By id, for what `disrupted`, `deployments` and `missingVolumes` mention: its name, where that differs. */
+  names: Schema.optionalKey(Schema.Record(Text, Text)),
   /** The restore is refused unless its `confirmVolumes` has those with `needsConsent`. */
   stakes: Schema.optionalKey(StakesShape),
   /** No member that answers has their bytes. */

@@ -20,6 +20,7 @@ import { findRequestedSet } from "../disk/request.ts";
 import { storageOf } from "../../workloads/spec/storage.ts";
 import { instanceOf } from "../../workloads/placement/state.ts";
 import type { DiskSet } from "../../scheduling/disks/disk-set.ts";
+import { namesField } from "../../workloads/names/resolve.ts";
 
 const Text = Schema.String;
 const CountOrNull = Schema.NullOr(Count);
@@ -37,6 +38,8 @@ const PlanShown = named(
     instance: Schema.NullOr(Text),
     /** If one is an application's volume, or their disk moves: all instances that use them now. `instance` is then the first of these. */
     users: Schema.optionalKey(Schema.Array(Text)),
+    /** By id, for the volumes and instances: the name, where that differs. */
+    names: Schema.optionalKey(Schema.Record(Text, Text)),
     ...leftBehindFields,
   }),
 );
@@ -154,7 +157,14 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
 
 function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection {
   const disks = findRequestedSet(world, request);
-  if (disks !== undefined) return showDiskPlan(world, disks, request);
+  const plan = disks === undefined ? showCopyPlan(world, request) : showDiskPlan(world, disks, request);
+  if ("rejected" in plan) return plan;
+  const users = plan.users ?? [plan.instance ?? []].flat();
+  const volumeIds = plan.volumes.map(({ id }) => id);
+  return { ...plan, ...namesField(world, users, volumeIds) };
+}
+
+function showCopyPlan(world: World, request: MoveRequest): MovePlanShown | Rejection {
   const plan = planMove(world, request);
   if ("rejected" in plan) return plan;
   const { mode, from, to, volumes, instance, user } = plan;

@@ -4,7 +4,7 @@ import { services } from "../../delivery/application/state.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { operator } from "../../testing/rules-bench.ts";
-import { fullNameOfPart, nameManyVolumes, nameOfVolume, resolveName, titleOfDeployment } from "./resolve.ts";
+import { fullNameOfPart, nameManyVolumes, nameOfVolume, namesField, resolveName, titleOfDeployment } from "./resolve.ts";
 import type { NameKind } from "./words.ts";
 
 /** shop/db has the id db. */
@@ -138,4 +138,12 @@ it("a deployment is written so that it cannot be taken for an instance, and in f
   bench.add("blog", "db");
   expect(titleOfDeployment(bench.world, "blog-db.2")).toBe("release 2 of blog/db");
   expect(titleOfDeployment(bench.world, "db.2")).toBe("release 2 of shop/db");
+});
+
+it("a plan has the names of what it mentions by id, where they differ", () => {
+  const bench = new NamesBench();
+  expect(namesField(bench.world, ["db.0"], ["db.0.data"])).toEqual({ names: { "db.0.data": "shop/db.0.data" } });
+  bench.add("blog", "db");
+  expect(namesField(bench.world, ["db.0"], [])).toEqual({ names: { "db.0": "shop/db.0" } });
+  expect(namesField(bench.world, ["alone.0"], ["alone.0.data"])).toEqual({});
 });

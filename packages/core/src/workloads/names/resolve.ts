@@ -76,6 +76,17 @@ export const volumeNameField = (world: World, id: string): { readonly fullName?:
 export const typableName = (world: World, id: string, kind: NameKind): string =>
   chooseTypable(id, resolveName(world, anyOperator, id, kind));
 
+/** The field of a plan that mentions these workloads, instances and volumes by id. It has the names that differ from their ids. */
+export function namesField(world: World, ofWorkloads: readonly string[], ofVolumes: readonly string[]) {
+  const nameOf = nameManyVolumes(world);
+  const all = [
+    ...ofWorkloads.map((id) => [id, typableName(world, id, "workload")] as const),
+    ...ofVolumes.map((id) => [id, nameOf(id)] as const),
+  ];
+  const differing = all.filter(([id, name]) => name !== id);
+  return differing.length === 0 ? {} : { names: Object.fromEntries(differing) };
+}
+
 /** A deployment in a sentence: "release 2 of web". */
 export const titleOfDeployment = (world: World, id: string): string => releaseTitle(typableName(world, id, "workload"));
 

@@ -85,6 +85,12 @@ interface FullyNamed {
 /** The one name of a volume, or of a job on one, in an answer. */
 export const shownVolumeName = ({ id, fullName }: FullyNamed & { readonly id: string }): string => fullName ?? id;
 
+/** The name of something that a plan mentions by its id. */
+export const nameInPlan = (
+  { names = {} }: { readonly names?: Readonly<Record<string, string>> | undefined },
+  id: string,
+): string => (Object.hasOwn(names, id) ? names[id]! : id);
+
 /** The name of the service or workload with this id, from the full name of its deployment or instance. */
 export const ownerName = (id: string, { fullName }: FullyNamed): string =>
   fullName === undefined ? id : splitEnding(fullName).name;

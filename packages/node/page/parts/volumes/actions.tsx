@@ -7,7 +7,7 @@ import { isLost } from "@aether/core/internal/storage/backup/restore-consent";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
+import { nameInPlan, shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { request } from "../../data/api.ts";
 import { href } from "../../data/navigation.ts";
 import { shown } from "../../data/state.ts";
@@ -197,17 +197,17 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
   const read = useRead<MovePlanShown>(withQuery(apiPaths.volumeMigrations.plan(id), { to: to || null }));
   return (
     <Loaded read={read}>
-      {({ mode, from, volumes, instance, users, leftBehind = [] }) => (
+      {({ mode, from, volumes, instance, users, names, leftBehind = [] }) => (
         <p>
-          {volumes.map((one) => `${one.id} (${volumeSizeText(one.sizeBytes)})`).join(", ")}{" "}
+          {volumes.map((one) => `${nameInPlan({ names }, one.id)} (${volumeSizeText(one.sizeBytes)})`).join(", ")}{" "}
           {volumes.length === 1 ? "leaves" : "leave"} {from}.{" "}
           {
             {
-              cold: `${instance === null ? "Nothing can use it" : `${formatUsers({ instance, users })} does not run`} until all is copied.`,
-              precopy: `${formatUsers({ instance, users })} runs while most is copied, and then stops for the rest.`,
-              mirror: `${instance} runs on, and pauses for the switch.`,
+              cold: `${instance === null ? "Nothing can use it" : `${formatUsers({ instance, users, names })} does not run`} until all is copied.`,
+              precopy: `${formatUsers({ instance, users, names })} runs while most is copied, and then stops for the rest.`,
+              mirror: `${formatUsers({ instance, users, names })} runs on, and pauses for the switch.`,
               disk: "Nothing is copied. All instances that use the cloud disk stop while the vendor moves it.",
-              live: `${instance} migrates live, with its memory, and pauses for the switch.`,
+              live: `${formatUsers({ instance, users, names })} migrates live, with its memory, and pauses for the switch.`,
             }[mode]
           }
           {leftBehind.map(

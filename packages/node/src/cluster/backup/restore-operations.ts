@@ -28,6 +28,7 @@ import type { Found } from "./last-replay.ts";
 import { commitNamed, reading, upToDate, type BackupDeps } from "./operations.ts";
 import { planSummary } from "./plan-answer.ts";
 import { RestoreRunner, type CheckedPlan, type Submit } from "./restore-runner.ts";
+import { namesField } from "@aether/core/internal/workloads/names/resolve";
 
 type Asking = typeof shapes.PlanRequest.Type;
 type ShownSource = (typeof shapes.RestorePlan.Type)["source"];
@@ -69,7 +70,12 @@ async function estimateImpact(d: BackupDeps, { plan, artifacts }: Planned) {
   const revertedSecrets = findRevertedSecrets(secretGrants, d.store.world, plan.things);
   const closing = plan.things.filter(({ events }) => events.some(({ type }) => type === EntranceCloseOrdered.type));
   const stakes = findStakesOfPlan(d, plan);
+  const mentioned = [
+    ...disrupted.map(({ name }) => name),
+    ...deployments.flatMap(({ service, rolledBack }) => [service, rolledBack ?? service]),
+  ];
   return {
+    ...namesField(d.store.world, mentioned, volumes),
     ...(hasStakes(stakes) && { stakes }),
     ...(goesOn.length > 0 && { goesOn }),
     ...(deployments.length > 0 && { deployments }),

@@ -1,0 +1,24 @@
+import { clusters } from "@aether/core/internal/cluster/cluster/state";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { blueprintText } from "@aether/core/internal/sources/testing/apply-bench";
+import { serviceVolumeText, StakesBench } from "@aether/core/internal/sources/testing/stakes-bench";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { expect, it } from "vitest";
+import type { OpenedPlace } from "../../base/repository/open-place.ts";
+import type { Recovery } from "./format.ts";
+import { readBackedUpCluster } from "./read.ts";
+
+it("a backup gives its volumes their names before there is a cluster to ask", async () => {
+  const bench = new StakesBench();
+  bench.run({ "shop.toml": blueprintText("shop", serviceVolumeText(), "db") });
+  const rows = [
+    { noun: clusters.name, stored: { id: "home", row: { name: "home" } } },
+    ...[services, workloads, volumes].flatMap(({ name: noun }) =>
+      Array.from(bench.world.all(noun), (stored) => ({ noun, stored })),
+    ),
+  ];
+  const reader = { rows: () => rows, manifest: async () => ({ at: 0 }) };
+  const old = await readBackedUpCluster({ name: "home" } as Recovery, { reader, commit: "" } as unknown as OpenedPlace);
+  expect([...old.volumes.keys()].map(old.nameOfVolume)).toEqual(["shop/db.0.data"]);
+});
