@@ -64,7 +64,9 @@ function logsCommand({ applied }: GitSourceShown): string | undefined {
   if (applied?.lastLines === undefined) return undefined;
   const { workload } = applied.lastLines;
   // The reason begins with the deployment. In place its service and its workload have one id, and the earlier release runs there again.
-  return `aether logs ${applied.fullName ?? workload}${applied.reason.startsWith(`${workload}.`) ? " --previous" : ""}`;
+  const service = /^release \d+ of (\S+) was rolled back/.exec(applied.reason)?.[1];
+  const name = applied.fullName ?? workload;
+  return `aether logs ${name}${service === workload || service === name ? " --previous" : ""}`;
 }
 
 type Explain = (name: string, source: GitSourceShown) => readonly [ExitCode, string, string];

@@ -30,6 +30,7 @@ import { explainService, explainTakenBack } from "./service-rules.ts";
 import { sourceRules } from "./source-rules.ts";
 import { absentNode, blockedJob, failedJob, fullVolume, lackingCopy, lostVolume } from "./volume-rules.ts";
 import { explainInstances, explainLongRun } from "./workload-rules.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 
 const ofWorkload: Rule<string> = (id, inquiry) => {
   const workload = inquiry.world.get(workloads, id);
@@ -53,7 +54,9 @@ export const explainCommit: Rule<string> = (id, inquiry) => {
   const applied = inquiry.world.get(gitSources, id)?.row.applied;
   if (applied == null || applied.health === "healthy") return undefined;
   const ids = [...applied.deployments.map(serviceOf), ...applied.workloads.map((each) => serviceIdOf(inquiry.world, each))];
-  const named = ids.filter((each) => applied.reason.includes(each));
+  const named = ids.filter(
+    (each) => applied.reason.includes(each) || applied.reason.includes(nameOfWorkload(inquiry.world, each)),
+  );
   return firstOf(
     [...new Set([...named, ...ids])].slice(0, 64).map((each) => () => inquiry.explainWork(each)),
     id,

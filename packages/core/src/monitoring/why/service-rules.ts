@@ -170,9 +170,8 @@ export function explainTakenBack(deployment: Deployment, inquiry: Inquiry): Expl
   const lastLines = findDeploymentLines(world, deployment);
   const sibling = row.together
     .flatMap((each) => world.get(deployments, each) ?? [])
-    .find((each) => row.reason.includes(`${each.id},`));
-  if (isTakenAlong(row.reason) && sibling !== undefined && !isTakenAlong(sibling.row.reason))
-    return because(symptom, explainTakenBack(sibling, inquiry));
+    .find((each) => isTakenBack(each.row.state) && !isTakenAlong(each.row.reason));
+  if (isTakenAlong(row.reason) && sibling !== undefined) return because(symptom, explainTakenBack(sibling, inquiry));
   const isForNeed = row.reason.includes("it waits for a healthy instance");
   const [need] = isForNeed ? listUnmetNeeds(row.release.spec.template, [], inquiry) : [];
   const failure = row.reason.endsWith(uncheckedText) ? findLastFailure(deployment, turn.at, inquiry) : undefined;
