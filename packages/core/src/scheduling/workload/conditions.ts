@@ -115,8 +115,9 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
   const culprit = [...failing].find((placement) => isDown || !isStarting(placement, now));
   if (culprit === undefined) return "unknown";
   const instance = showInstance(world, culprit);
+  const failure = `${nameIn(world, instance.name)} ${describeFailure(culprit, instance)}`;
   return {
-    summary: `workload ${nameIn(world, name)} is ${isDown ? "down" : "degraded"}: ${nameIn(world, instance.name)} ${describeFailure(culprit, instance)}`,
+    summary: `workload ${nameIn(world, name)} is ${isDown ? "down" : "degraded"}: ${failure}`,
     next: askWhy(world, name),
     ...(!isJob && gravity(isDown)),
   };

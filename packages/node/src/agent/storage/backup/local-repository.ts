@@ -16,7 +16,7 @@ export async function noteLocalRepository(job: Job, agentFolder: string): Promis
 
 /** A child process asks, because a mount may hang. A read-only mount refuses root too. */
 export const canWriteTo = (folder: string, withinMs: number): Promise<boolean> =>
-  succeeds(runTool("test", ["-w", `${folder}/.`], { timeout: withinMs }));
+  succeeds(runTool("sh", ["-c", 'test -d "$0" && test -w "$0"', folder], { timeout: withinMs }));
 
 /** A child process asks, because a mount may hang. */
 const readDevice = (path: string): Promise<string> => runTool("stat", ["-L", "-c", "%d", "--", path], { timeout: 30_000 });
