@@ -86,7 +86,7 @@ describe("the last lines of a release that crashes", () => {
     expect(fleet.deployment("web.2")).not.toHaveProperty("lastLines");
     expect(fleet.source).toMatchObject({
       state: "failed",
-      reason: expect.stringContaining("worker.2 was"),
+      reason: expect.stringContaining("release 2 of worker was"),
       applied: { lastLines },
     });
     expect(fleet.newestStatus).toBe("worker-r2.0 failed: starting | no queue");
