@@ -73,7 +73,7 @@ it("all values of a project are stored at once, change with a release, and are r
   expect(plan).toContain("the secret shop/LOG_LEVEL would get a new value with this release");
   expect(plan).not.toContain("planted");
   expect((await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-info");
-  expect(await aether(0, "apply", file, "--replace", "--detach", "--yes")).toContain("web.2");
+  expect(await aether(0, "apply", file, "--replace", "--detach", "--yes")).toContain("release 2 of web");
   expect((await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-debug");
   await aether(0, "deploy", "rollback", "web.2", "--detach");
   await expect.poll(async () => (await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-info");
