@@ -1,5 +1,6 @@
 import { clusters } from "@aether/core/internal/cluster/cluster/state";
 import { services } from "@aether/core/internal/delivery/application/state";
+import { byName } from "@aether/core/internal/kernel/world";
 import { blueprintText } from "@aether/core/internal/sources/testing/apply-bench";
 import { serviceVolumeText, StakesBench } from "@aether/core/internal/sources/testing/stakes-bench";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -15,7 +16,7 @@ it("a backup gives its volumes their names before there is a cluster to ask", as
   const rows = [
     { noun: clusters.name, stored: { id: "home", row: { name: "home" } } },
     ...[services, workloads, volumes].flatMap(({ name: noun }) =>
-      Array.from(bench.world.all(noun), (stored) => ({ noun, stored })),
+      Array.from(bench.world.all(byName(noun)), (stored) => ({ noun, stored })),
     ),
   ];
   const reader = { rows: () => rows, manifest: async () => ({ at: 0 }) };

@@ -22,6 +22,7 @@ import type { Profile } from "@aether/core/internal/kernel/labels";
 import { cloudDisks, type CloudDiskRow } from "@aether/core/internal/storage/cloud-disk/state";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
 import { volumes as volumeTable } from "@aether/core/internal/storage/volume/state";
+import { registry } from "@aether/core/internal/registry";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { nameManyVolumes } from "@aether/core/internal/workloads/names/resolve";
@@ -76,7 +77,7 @@ export async function fetchBackedUpCluster(recovery: Recovery, place: BackupPlac
 }
 
 /** The names of volumes follow from these. */
-const namingTables = [volumeTable, workloads, services];
+const namingNouns = [volumeTable.name, workloads.name, services.name];
 
 /** Refuses a backup whose secrets the file does not open, because no volume could be restored without them. */
 export function readBackedUpCluster(
@@ -89,7 +90,7 @@ export function readBackedUpCluster(
     const profiles = new Map<string, Profile>();
     const disks = new Map<string, CloudDiskRow>();
     const volumes = new Map<string, VolumeRow>();
-    const named = new MemoryWorld(namingTables);
+    const named = new MemoryWorld(registry.nouns);
     const keyIds: string[] = [];
     for await (const { noun, stored } of reader.rows(commit)) {
       if (noun === clusters.name) row = stored.row as ClusterRow;
@@ -97,7 +98,7 @@ export function readBackedUpCluster(
       if (noun === agents.name && isMemberName(stored.id)) profiles.set(stored.id, (stored.row as AgentRow).profile);
       if (noun === cloudDisks.name) disks.set(stored.id, stored.row as CloudDiskRow);
       if (noun === volumeTable.name) volumes.set(stored.id, stored.row as VolumeRow);
-      if (namingTables.some((table) => table.name === noun)) named.put(noun, stored);
+      if (namingNouns.includes(noun)) named.put(noun, stored);
       if (noun === secrets.name) keyIds.push(...[(stored.row as SecretRow).sealed?.keyId ?? []].flat());
     }
     if (row?.name !== name)
