@@ -34,7 +34,8 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
     description:
       "`volumes` and `workloads` are ids with commas between them, and stand for their whole applications. Without these and " +
       "`application`, it is about all that you may see. The entrances watch the visitors for up to 2 s. If none comes, they ask for " +
-      `the front page of each route. \`visit=false\` leaves both out, and \`visit=front-page\` the watch. At most ${visitedServicesMax} services are visited.`,
+      "the front page of each route. `visit=false` leaves both out, and `visit=front-page` the watch. " +
+      `At most ${visitedServicesMax} services are visited.`,
     query: {
       application: Schema.optionalKey(text(200)),
       volumes: Schema.optionalKey(text(8_000)),
