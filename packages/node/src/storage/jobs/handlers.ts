@@ -1,6 +1,6 @@
 /** Tries the repository of `[volume_backup]`. A member tries a server, since it has the keys. A folder is seen only by the nodes that mount it. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { backupFolderTopic, type FolderQuestion } from "@aether/core/internal/storage/backup/folder-check";
 import { volumeBackupRoutes } from "@aether/core/internal/storage/backup/routes";
 import { backendOf, type Repository } from "@aether/core/internal/workloads/spec/backup";
@@ -23,7 +23,6 @@ interface Checked {
 
 const untried: Checked = { checkedBy: null, fault: null };
 const folderMs = 10_000;
-const namesMax = 5;
 
 const checks = { s3: tryBucket, sftp: trySftp, folder: tryFolder };
 
@@ -66,7 +65,7 @@ async function tryFolder(deps: Deps, { location }: Repository): Promise<Checked>
   const nodesAnswering = (answer: boolean) => replies.filter((reply) => reply.body === answer).map(({ name }) => name);
   const lacking = nodesAnswering(false).toSorted();
   if (lacking.length > 0)
-    return { checkedBy: someOf(lacking, namesMax), fault: "the folder is missing, read-only or hangs; make or mount it there" };
+    return { checkedBy: someOf(lacking), fault: "the folder is missing, read-only or hangs; make or mount it there" };
   const able = nodesAnswering(true).toSorted();
-  return able.length === 0 ? untried : { checkedBy: someOf(able, namesMax), fault: null };
+  return able.length === 0 ? untried : { checkedBy: someOf(able), fault: null };
 }
