@@ -23,6 +23,7 @@ export function findNetworkSharingFault({ name, spec, instances }: Part, all: re
   const ownerName = spec.template.container?.networkOf;
   if (ownerName === undefined)
     return instances > 1 ? { message: `${name} shares its network, so it has one instance`, hint: "do not scale it" } : undefined;
+  // A side container has its owner's address, and so its rights in the private network. The owner must therefore be of the same blueprint.
   const owner = all.find((each) => each.name === ownerName)?.spec;
   if (owner === undefined)
     return { message: `${name} is in the network of ${ownerName}, which is not there`, hint: "name a service of the same file" };

@@ -97,7 +97,10 @@ export interface Step<Spec = unknown, Params = unknown> {
   begin?(context: StepContext<Spec, Params>): Beginning | Waiting | Failed;
   /** JSON for the node's executor. It is rendered when the target's row changes, and is not stored. */
   order?(context: Pick<StepContext<Spec, Params>, "world" | "spec" | "target">): unknown;
-  /** Evaluates from the rows and `target.report` whether the step is done, still waits, or has failed. */
+  /**
+   * Evaluates from the rows and `target.report` whether the step is done, still waits, or has failed. While a changed target awaits its
+   * receipt (`awaitsNode`), only its node or its deadline wakes it. So the verdict must not rest on workloads, fences or other nodes then.
+   */
   observe(context: StepContext<Spec, Params>): Verdict;
 }
 

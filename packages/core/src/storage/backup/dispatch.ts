@@ -221,6 +221,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
   const keptSets = "upkeep" in task ? listKeptSets(world, volume, policy.keep) : [];
+  // A drill boots by the present spec. The definition in a backup comes from the repository, and only a member's rules may accept it.
   const definition = vm !== undefined && ["backup", "drill"].includes(task.kind) ? runningSpecOf(world, volume) : undefined;
   const noted = timelineTerms(world, job, node, policy.repository?.location);
   // A rollback needs the repository only for its note.

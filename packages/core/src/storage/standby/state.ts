@@ -42,6 +42,7 @@ export const standbys: Table<StandbyRow, "view" | "node" | "tenant"> = {
 export function standbyOf(world: World, { id, row }: Pick<Volume, "id" | "row">): StandbyRow | undefined {
   if (row.replica?.standbySince === undefined || row.wanted !== "kept") return undefined;
   const standby = world.get(standbys, id)?.row;
+  // The row counts only while the replica names it. So a restore that drops the replica voids the standby in the same entry.
   return standby?.begun.index === row.replica.standbySince && standby.primary.node === row.node ? standby : undefined;
 }
 

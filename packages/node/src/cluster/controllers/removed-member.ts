@@ -1,6 +1,7 @@
 /**
  * Decides whether this member still belongs to the cluster. A removed member receives no more entries, so it also checks the rows that its
  * peers report, where those cannot be merely outdated.
+ * A removed member does not rejoin by itself, because two daemons with one name would replace each other for ever.
  */
 import type { NodeId } from "@aether/raft/internal/types";
 

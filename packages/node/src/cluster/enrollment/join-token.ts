@@ -15,6 +15,7 @@ export interface JoinTokenFor {
 
 /** HKDF-SHA256 (RFC 5869) of the cluster secret: 32 bytes as 43 characters of base64url. Throws a RangeError on an empty secret. */
 export function deriveJoinToken(clusterSecret: Redacted, who: JoinTokenFor): Redacted {
+  // The salt must not change, because a later release must derive the token that is in a waiting machine's user data.
   return redact(derive(clusterSecret, "aether/ticket/v1", who).toString("base64url"));
 }
 

@@ -81,6 +81,7 @@ export function recordRepositories(world: World, job: VolumeJobRow, outcome: Out
   const inherit = ({ volumes, heirs }: RepositoryRecord) => ({ volumes: joined(volumes, ids), heirs: joined(heirs, ids) });
 
   if (outcome.backup !== undefined) {
+    // A node that falsely reports a shared repository gets the operator's password with the next list. So only the first report counts.
     const hasProbed = storage.probesShared === true && findRecord(world, sharedRepository) === undefined;
     const shared = hasProbed ? record(sharedRepository, () => (outcome.isSharedMissing ? { state: "absent" } : {})) : [];
     return [...record(repositoryField(job).repository ?? "", inherit), ...shared];

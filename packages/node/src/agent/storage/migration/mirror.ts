@@ -75,6 +75,7 @@ export async function mirrorDisk(
       return monitor.ask("blockdev-add", { driver: "raw", "node-name": name, discard: "unmap", file, ...limit });
     });
     const job = { "job-id": name, "auto-dismiss": false, speed: at.bytesPerSecond ?? 0 };
+    // With `write-blocking`, a block that was once equal on both disks stays equal, so the blocks can be compared while the guest runs.
     await monitor.ask("blockdev-mirror", { ...job, device: at.drive, target: name, sync: "full", "copy-mode": "write-blocking" });
   }
   const began = performance.now();

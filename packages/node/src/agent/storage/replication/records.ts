@@ -4,7 +4,7 @@ import { PassThrough } from "node:stream";
 import type { StreamEnd } from "../../workloads/streams/stream-end.ts";
 import type { Listing } from "./listing.ts";
 
-/** A record's type byte is its index in this list. */
+/** A record's type byte is its index in this list. Agents of two releases copy to each other, so add new types only at the end. */
 const types = ["epoch", "entry", "have", "chunk", "draft", "done", "segment", "list"] as const;
 type RecordType = (typeof types)[number];
 

@@ -207,6 +207,7 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
 /** Resolves when QEMU has stopped the guest, and waits with the rest. Mirrors must end then: the next step closes the disks. */
 async function sendMemory(s: Sending, mirrors: number): Promise<void> {
   const { monitor, limits } = s;
+  // `return-path` must stay off. With it, QEMU would continue the guest by itself if the target's answer is lost.
   const capabilities = ["events", "auto-converge", "pause-before-switchover"].map((capability) => ({ capability, state: true }));
   await monitor.ask("migrate-set-capabilities", { capabilities });
   await monitor.ask("migrate-set-parameters", {

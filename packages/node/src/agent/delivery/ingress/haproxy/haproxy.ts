@@ -31,7 +31,10 @@ import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
 import { sharedRead } from "./shared-read.ts";
 
-/** Before a reload, answers carry `Connection: close` for this long. */
+/**
+ * Before a reload, answers carry `Connection: close` for this long. `option idle-close-on-response` would save idle connections too, but
+ * their next request would follow the old maps after the new revision is confirmed.
+ */
 const noticeMs = 500;
 /** HAProxy's own cache holds only ten of our buffers. glibc would give the others to the kernel, and fault them in again for the next requests. */
 const keepFreeBuffers = `MALLOC_TRIM_THRESHOLD_=${8 * 1024 * 1024}`;

@@ -10,7 +10,10 @@ import { withMonitor, type Monitor } from "./monitor.ts";
 import { askGuestAgent, readGuestPorts } from "./qmp.ts";
 import type { PluggedDisk } from "./disks.ts";
 
-/** q35 takes no device on its root bus while it runs. Behind a bridge the guest hears of them by ACPI, and needs only virtio-blk. */
+/**
+ * q35 takes no device on its root bus while it runs. Behind a bridge the guest hears of them by ACPI, and needs only virtio-blk.
+ * SCSI would allow more disks, but removes a disk without asking the guest.
+ */
 const bridge = "plugs";
 export const bridgeDevice = `pci-bridge,id=${bridge},chassis_nr=1,shpc=off,mem-reserve=2M,pref64-reserve=2M`;
 /**

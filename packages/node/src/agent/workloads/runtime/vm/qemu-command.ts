@@ -77,6 +77,7 @@ export function qemuCommand(task: Task, host: QemuHost): string[] {
 }
 
 const listener = (id: string): string[] => ["-chardev", `socket,id=${id},path=${id},server=on,wait=off`];
+/** It is no `virtconsole`, because QEMU drops a terminal's output when the reader is slow. */
 const serialPort = (id: string, name: string): string[] => [
   ...listener(id),
   "-device",
