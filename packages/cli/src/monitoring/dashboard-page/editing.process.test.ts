@@ -233,7 +233,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.sees(/Note:.*till\/key/, dialog());
     await confirm("Apply");
     await tab.sees(/till is deploying.*till\/key/, tab.page.locator(".callout"));
-    await tab.link("till.1").click();
+    await tab.link("Release 1 of till").click();
     await tab.sees("till/key", tab.region("Gate"));
     expect(await tab.barriers()).toEqual([]);
     await tab.link("till/key").click();
