@@ -83,6 +83,15 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "newest-programs",
+    about: "the Compose projects with the newest podman, restic and HAProxy of Debian, and the installation with the newest npm",
+    // The programs change without any commit, and a red run should not stop other work.
+    when: "by-hand",
+    cost: "alone",
+    process: ["packages/cli/src/journey/newest-programs.process.test.ts", "packaging/newest-npm.process.test.ts"],
+    covers: [...domains("storage", "delivery"), "packages/node/src/agent/workloads/runtime/container", "packaging"],
+  },
+  {
     name: "container-files",
     about: "a container keeps its own files over crashes, restarts and reboots, under podman and Docker",
     image: "rented",

@@ -1,4 +1,5 @@
 /** Machines of the lab that are set up like rented servers: with a container engine, and with ufw, which starts switched off. */
+import { standardPrograms, packageOf } from "@aether/core/internal/config/node-programs";
 import { debianRoot } from "./debian-root.ts";
 
 /** "none": the machine has all else, such as the programs of the private network. */
@@ -14,9 +15,16 @@ const packages = [
 /** One root has both engines. {@link engineScript} hides one of them from each machine. */
 export const containerRoot = (): Promise<string> => debianRoot(packages);
 
-/** With the engines of a release after Debian 12, which has Docker's command in a package of its own. */
+/** Releases after Debian 12 have Docker's command in a package of its own, and fewer essential packages. */
+const laterPackages = ["docker-cli", "iptables", "passwd", "mount"];
+/** The lab's source of packages has only those of this computer's release. */
+const installedByAether = ["libatomic1", "ca-certificates", ...standardPrograms.map((program) => packageOf(program))];
+
 export const laterContainerRoot = (release: string): Promise<string> =>
-  debianRoot([...packages, "docker-cli", "iptables", "passwd", "mount"], release);
+  debianRoot([...packages, ...laterPackages, ...installedByAether], release);
+
+/** Debian's testing release, which follows podman, restic and HAProxy within weeks. */
+export const newestRoot = (): Promise<string> => laterContainerRoot("forky");
 
 const hiddenPrograms: Readonly<Record<ContainerEngine, readonly string[]>> = {
   podman: ["docker"],

@@ -43,10 +43,10 @@ export class ComposeCluster {
     this.engine = engine;
   }
 
-  static async rent(engine: Engine): Promise<ComposeCluster> {
+  static async rent(engine: Engine, root?: string): Promise<ComposeCluster> {
     const machines = nodeNames.map((name) => ({ name, engine, diskGiB: 40 }));
     const beside = engine === "podman" ? [{ name: oldHost.name, engine: "docker" as const }] : [];
-    return new ComposeCluster(await RentedServers.rentBare([...machines, ...beside]), engine);
+    return new ComposeCluster(await RentedServers.rentBare([...machines, ...beside], root), engine);
   }
 
   /** `images`: the storage of the registry. */
@@ -75,10 +75,10 @@ export class ComposeCluster {
     return stdout;
   };
 
-  /** Copies a program of this computer, since the lab has no package sources. */
+  /** Copies a program of this computer to a machine that lacks it, since the lab has no package sources. */
   async install(machine: string, program: string, name = program): Promise<void> {
     await this.rented.lab.sh(
-      `sh machine.sh ${machine} run 'cat >/usr/bin/${name}; chmod +x /usr/bin/${name}' <"$(command -v ${program})"`,
+      `sh machine.sh ${machine} run '[ -x /usr/bin/${name} ] || cat >/usr/bin/${name}; chmod +x /usr/bin/${name}' <"$(command -v ${program})"`,
     );
   }
 

@@ -92,8 +92,10 @@ export class RentedServers {
   }
 
   /** Other machines than {@link servers}, without firewalls and without the project `notes`. */
-  static async rentBare(machines: readonly LabMachine[]): Promise<RentedServers> {
-    const rented = new RentedServers(await HostsLab.open(machines));
+  static async rentBare(machines: readonly LabMachine[], root?: string): Promise<RentedServers> {
+    const rented = new RentedServers(
+      await (root === undefined ? HostsLab.open(machines) : HostsLab.openWithRoot(root, machines)),
+    );
     const names = machines.map(({ name }) => name);
     try {
       await offerPackages(rented.lab, names);
