@@ -219,9 +219,9 @@ const purityRule = {
   },
 };
 
-/** The outbound client, and those that speak to the cluster's own machines: members, instances, hypervisors, BMCs. */
+/** The outbound client, and those that speak to the cluster's own machines: members, instances, hypervisors. */
 const ownHttpClients = [
-  "cloud/src/http/outbound.ts",
+  "cloud/src/http/pool.ts",
   "cli/src/identity/login/members.ts",
   "kubernetes/src/base/http.ts",
   "node/src/agent/workloads/artifacts/cache.ts",
@@ -237,7 +237,6 @@ const ownHttpClients = [
   "node/src/cluster/client/",
   "node/src/cluster/enrollment/exchange.ts",
   "node/src/installer/client.ts",
-  "node/src/fencing/bmc/connection.ts",
   "node/src/cluster/member/peer-http.ts",
 ];
 

@@ -135,7 +135,7 @@ export class Bucket {
     const url = new URL(address);
     if (url.hostname === "s3.amazonaws.com") url.hostname = `s3.${this.#region}.amazonaws.com`;
     const answer = await this.#send(method, url, this.#region, content, bytesMax);
-    const status = answer.statusCode ?? 0;
+    const { status } = answer;
     if (status >= 200 && status < 300) return answer;
     throw new BucketRefusal(what, status, await readText(answer).catch(() => ""));
   }

@@ -1,7 +1,8 @@
 /** The transport to vendors and registries, over the outbound client. */
 import { isLoopback, isMetadataHost } from "./endpoints.ts";
-import { exchange, Pool, type Answer } from "./outbound.ts";
-import type { HttpResponse, Outcome, Transport } from "./transport.ts";
+import { exchange } from "./outbound.ts";
+import { Pool } from "./pool.ts";
+import type { Outcome, Transport } from "./transport.ts";
 
 export interface TransportLimits {
   readonly connectMs: number;
@@ -41,8 +42,8 @@ export function makeHttpTransport(limits: TransportLimits = defaultTransportLimi
         throw new Error(`a request to ${url.origin} without TLS`);
       const bounds = { withinMs, bytesMax, connectMs: connectMsTo(url, limits), signal };
       try {
-        const answer = await exchange(url, { method, headers, body: body ?? undefined, ca, pool, ...bounds });
-        return { kind: "answered", response: toResponse(answer) };
+        const response = await exchange(url, { method, headers, body: body ?? undefined, ca, pool, ...bounds });
+        return { kind: "answered", response };
       } catch (error) {
         signal.throwIfAborted();
         return unanswered(error, url, bytesMax);
@@ -50,11 +51,6 @@ export function makeHttpTransport(limits: TransportLimits = defaultTransportLimi
     },
     close: () => Promise.resolve(pool.close()),
   };
-}
-
-function toResponse({ status, headers, body }: Answer): HttpResponse {
-  const joined = Object.entries(headers).map(([name, value = ""]) => [name, [value].flat().join(", ")] as const);
-  return { status, headers: Object.fromEntries(joined), body };
 }
 
 /** Errors that occur before any byte of the request is sent: connection, DNS, TLS trust. After any other, the request may have arrived. */

@@ -5,7 +5,8 @@
 import type { Vault } from "@aether/core/internal/workloads/secret-store/events";
 import { make as redact } from "effect/Redacted";
 import { CloudFailure, type Without } from "../contract/failure.ts";
-import { exchange, Pool } from "../http/outbound.ts";
+import { exchange } from "../http/outbound.ts";
+import { Pool } from "../http/pool.ts";
 import type { ProviderName, Secrets, SecretValue } from "../contract/provider.ts";
 import { namedSecrets } from "./named-secrets.ts";
 import { secretPathGrammar } from "./secret-field.ts";

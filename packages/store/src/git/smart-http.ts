@@ -1,7 +1,6 @@
 /** Requests to a git server over HTTPS: with credentials that are shown to nobody else, and a limit on every wait. */
-import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
-import { type Environment, open } from "@aether/cloud/internal/http/outbound";
+import { type Environment, open, type OpenAnswer } from "@aether/cloud/internal/http/outbound";
 import { type Redacted, value as reveal } from "effect/Redacted";
 import { type Advertisement, readAdvertisement } from "./pkt-line.ts";
 import { Refused, Unreachable, Untrusted } from "./remote-faults.ts";
@@ -55,7 +54,7 @@ export async function askForRefs(
     const asked = new URL(`${shown(url).replace(/\/$/, "")}/info/refs?service=${service}`);
     const answer = await send({ ...remote, url }, asked, null);
     try {
-      if (!redirections.has(answer.statusCode ?? 0)) {
+      if (!redirections.has(answer.status)) {
         await expectGit(answer, url, `application/x-${service}-advertisement`);
         return { remote: { ...remote, url }, advertised: await readAdvertisement(arriving(answer, remote), service) };
       }
@@ -97,17 +96,11 @@ export async function callService<T>(
 }
 
 /** The answer's body. Only errors of reading it become Unreachable; those of the consumer pass unchanged. */
-async function* arriving(answer: IncomingMessage, remote: HttpRemote): AsyncIterable<Buffer> {
-  const pieces = answer[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
-  for (;;) {
-    let next: IteratorResult<Buffer>;
-    try {
-      next = await pieces.next();
-    } catch (cause) {
-      throw unreachable({ where: shown(remote.url), signal: remote.signal }, cause);
-    }
-    if (next.done === true) return;
-    yield next.value;
+async function* arriving(answer: OpenAnswer, remote: HttpRemote): AsyncIterable<Buffer> {
+  try {
+    yield* answer.body;
+  } catch (cause) {
+    throw unreachable({ where: shown(remote.url), signal: remote.signal }, cause);
   }
 }
 
@@ -117,15 +110,15 @@ interface Body {
   readonly length: number;
 }
 
-async function send(remote: HttpRemote, asked: URL, body: Body | null): Promise<IncomingMessage> {
+async function send(remote: HttpRemote, asked: URL, body: Body | null): Promise<OpenAnswer> {
   const { credentials, ca, env, signal } = remote;
   const idleMs = body === null ? remote.idleMs : Math.max(remote.idleMs, remote.workMs);
-  const headers: Record<string, string | number> = { "user-agent": "git/aether", accept: "*/*" };
+  const headers: Record<string, string> = { "user-agent": "git/aether", accept: "*/*" };
   if (credentials !== null) {
     const pair = `${credentials.user}:${reveal(credentials.token)}`;
     headers["authorization"] = `Basic ${Buffer.from(pair).toString("base64")}`;
   }
-  if (body !== null) Object.assign(headers, { "content-type": body.type, "content-length": body.length });
+  if (body !== null) Object.assign(headers, { "content-type": body.type, "content-length": String(body.length) });
   const request = { method: body === null ? "GET" : "POST", headers, body: body?.body, ca: ca ?? undefined, env, signal };
   try {
     // A pack is as large as the repository, and goes to the disk. The signal has the deadline.
@@ -155,8 +148,8 @@ export function unreachable({ where, signal }: { readonly where: string; readonl
 const untrusted = /SELF_SIGNED_CERT|UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/;
 
 /** Throws unless the answer is a 200 of this content type: Unreachable where a later try may work, and otherwise Refused. */
-async function expectGit(answer: IncomingMessage, url: URL, type: string): Promise<void> {
-  const status = answer.statusCode ?? 0;
+async function expectGit(answer: OpenAnswer, url: URL, type: string): Promise<void> {
+  const { status } = answer;
   if (status === 200 && answer.headers["content-type"]?.startsWith(type) === true) return;
   const where = shown(url);
   if (status === 200) throw new Refused(`${where} answers, but not as a git repository`);
@@ -170,13 +163,13 @@ async function expectGit(answer: IncomingMessage, url: URL, type: string): Promi
 }
 
 /** The start of the answer's body as one line. Empty for an HTML page. */
-async function errorBodyExcerpt(answer: IncomingMessage): Promise<string> {
+async function errorBodyExcerpt(answer: OpenAnswer): Promise<string> {
   const parts: Buffer[] = [];
   let bytes = 0;
   try {
-    for await (const part of answer) {
-      parts.push(part as Buffer);
-      bytes += (part as Buffer).length;
+    for await (const part of answer.body) {
+      parts.push(part);
+      bytes += part.length;
       if (bytes >= reasonBytes) break;
     }
   } catch {

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { open, type OpenAnswer } from "@aether/cloud/internal/http/outbound";
+import { BadRedirect, openFollowingRedirects, type OpenAnswer } from "@aether/cloud/internal/http/outbound";
 import { indexLimits } from "@aether/core/internal/bundles/format/parse-index";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { ifMissing, readIfThere } from "@aether/system/internal/durable-file";
@@ -44,7 +44,6 @@ type Transfer = "resumed" | "from-start";
 
 /** A download has no time limit, but an attempt fails when nothing arrives for this long. */
 const silenceMs = 60_000;
-const redirectsMax = 8;
 const attemptsMax = 4;
 const mebibyte = 1 << 20;
 
@@ -104,7 +103,7 @@ async function fetchWithRetries(request: Download, draft: Draft, downloader: Dow
     } catch (error) {
       // A Failure, such as one from the request's `headers` function, already has its message for the user.
       if (error instanceof Failure) throw error;
-      if (error instanceof Refusal)
+      if (error instanceof Refusal || error instanceof BadRedirect)
         throw notDownloaded(error, "check the spec; if the lock names a version that is gone, build with --update");
       // A local file gets one attempt only.
       if (attempt === attemptsMax || request.url.startsWith("file:"))
@@ -126,13 +125,15 @@ async function fetchOnce(request: Download, draft: Draft, { env, report }: Downl
   const canResume = request.digest !== undefined || validator !== "";
   const heldBytes = canResume ? await sizeOrZero(draft.path) : 0;
   const ownHeaders = typeof request.headers === "function" ? await request.headers() : request.headers;
-  const answer = await openFollowingRedirects(url, ownHeaders ?? {}, rangeHeaders(heldBytes, validator), env);
+  const headers = { "user-agent": "aether", ...rangeHeaders(heldBytes, validator) };
+  const limits = { withinMs: Infinity, silenceMs, bytesMax: indexLimits.fileBytes };
+  const answer = await openFollowingRedirects(url, { env, headers, ...limits }, ownHeaders);
 
   if (isRequestedRest(answer, heldBytes)) {
     await appendAll(draft.path, withProgress(answer, heldBytes, request.url, report));
     return "resumed";
   }
-  if (answer.statusCode !== 200) return failAttempt(answer, draft);
+  if (answer.status !== 200) return failAttempt(answer, draft);
   // The server sends the whole file, also if it ignores ranges or the file has changed. The draft then begins again.
   await writeFile(draft.path, "");
   await writeFile(draft.validatorPath, validatorOf(answer));
@@ -141,8 +142,8 @@ async function fetchOnce(request: Download, draft: Draft, { env, report }: Downl
 }
 
 /** A server may send less than was asked for. Without a digest nothing else would notice that the file is cut short. */
-function isRequestedRest({ statusCode, headers }: OpenAnswer, heldBytes: number): boolean {
-  if (heldBytes === 0 || statusCode !== 206) return false;
+function isRequestedRest({ status, headers }: OpenAnswer, heldBytes: number): boolean {
+  if (heldBytes === 0 || status !== 206) return false;
   const [, firstByte, lastByte, totalBytes] = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(headers["content-range"] ?? "") ?? [];
   return Number(firstByte) === heldBytes && Number(lastByte) + 1 === Number(totalBytes);
 }
@@ -167,15 +168,15 @@ function validatorOf({ headers }: OpenAnswer): string {
 
 /** Throws for an answer that is neither the file nor its requested rest: a plain Error if another attempt may help, else a Refusal. */
 async function failAttempt(answer: OpenAnswer, draft: Draft): Promise<never> {
-  const { statusCode = 0 } = answer;
+  const { status } = answer;
   answer.destroy();
-  const message = `the server answers ${statusCode} ${answer.statusMessage}`;
+  const message = `the server answers ${status} ${answer.statusText}`;
   // The server has sent another range (206), or has no such range (416). Without the draft, the next attempt asks for the whole file.
-  if (statusCode === 206 || statusCode === 416) {
+  if (status === 206 || status === 416) {
     await rm(draft.path, { force: true });
     throw new Error(message);
   }
-  const isTemporary = statusCode === 429 || statusCode >= 500;
+  const isTemporary = status === 429 || status >= 500;
   throw isTemporary ? new Error(message) : new Refusal(message);
 }
 
@@ -203,29 +204,6 @@ async function* withProgress(
 
 /** A write stream would drop what it has buffered when the source fails, and the next attempt could not resume from those bytes. */
 const appendAll = (path: string, chunks: AsyncIterable<Buffer>): Promise<void> => writeFile(path, chunks, { flag: "a" });
-
-/** Follows up to eight redirects. A redirect may lead to HTTPS or to the protocol of the first URL, so an HTTPS URL is never fetched by HTTP. */
-async function openFollowingRedirects(
-  firstUrl: URL,
-  ownHeaders: RequestHeaders,
-  range: RequestHeaders,
-  env: Shell["env"],
-): Promise<OpenAnswer> {
-  let url = firstUrl;
-  for (let redirects = 0; ; redirects++) {
-    // The request's own headers may hold a login, so they go only to the origin of the first URL. The range goes to every server.
-    const headers = { "user-agent": "aether", ...(url.origin === firstUrl.origin && ownHeaders), ...range };
-    const answer = await open(url, { env, headers, withinMs: Infinity, silenceMs, bytesMax: indexLimits.fileBytes });
-    const { statusCode = 0 } = answer;
-    const { location } = answer.headers;
-    const isRedirect = statusCode >= 300 && statusCode < 400 && location !== undefined;
-    if (!isRedirect) return answer;
-    answer.destroy();
-    url = new URL(location, url);
-    if (redirects === redirectsMax) throw new Refusal("it redirects without end");
-    if (url.protocol !== "https:" && url.protocol !== firstUrl.protocol) throw new Refusal(`it redirects to ${url.protocol}`);
-  }
-}
 
 /** A URL for messages, without its query and fragment, because a signed URL has its secret in the query. */
 const urlText = (url: string): string => printable(url.replace(/[?#].*$/s, ""));

@@ -3,7 +3,8 @@
  * operator's standing order to publish the cluster's endpoints (the instances that serve) elsewhere, and a sink writes them there.
  */
 import { isDeepStrictEqual } from "node:util";
-import { exchange, Pool } from "@aether/cloud/internal/http/outbound";
+import { exchange } from "@aether/cloud/internal/http/outbound";
+import { Pool } from "@aether/cloud/internal/http/pool";
 import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 import type { ConsulTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import { answerBytesMax, requestMs, type Sink, type SinkOptions } from "./sink.ts";

@@ -1,7 +1,7 @@
 /** HTTPS to one management processor: a BMC, a PDU or a chassis manager. Nothing is sent before its certificate is accepted. */
 import type { TLSSocket } from "node:tls";
-import undici from "undici";
-import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
+import { exchange, type OutboundRequest } from "@aether/cloud/internal/http/outbound";
+import { Pool } from "@aether/cloud/internal/http/pool";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { quote } from "./quote.ts";
 
@@ -38,15 +38,17 @@ const redirectsMax = 3;
 
 export class Connection {
   readonly origin: string;
-  readonly #client: undici.Client;
-  readonly #exchangeMs: number;
+  readonly #pool = new Pool(1);
+  readonly #settings: OutboundRequest;
 
   constructor(endpoint: Endpoint, exchangeMs: number) {
     const url = URL.parse(endpoint.url);
     if (url?.protocol !== "https:") throw new Error(`${endpoint.url} is no https URL`);
     this.origin = url.origin;
-    this.#exchangeMs = exchangeMs;
-    this.#client = new undici.Client(url.origin, { connect: connectorFor(endpoint), maxResponseSize: bodyBytesMax });
+    const { fingerprint, ca } = endpoint;
+    const verifyServer = (socket: TLSSocket) => certificateFault(socket, fingerprint, ca);
+    // A device is in the site's own network, so the environment's proxy is not asked.
+    this.#settings = { ca, verifyServer, connectMs, withinMs: exchangeMs, bytesMax: bodyBytesMax, env: {}, pool: this.#pool };
   }
 
   /** Follows redirects within the origin, if they keep the method. */
@@ -61,8 +63,8 @@ export class Connection {
     }
   }
 
-  close(): Promise<void> {
-    return this.#client.destroy();
+  close(): void {
+    this.#pool.close();
   }
 
   #resolve(link: string, base: string): URL {
@@ -72,52 +74,27 @@ export class Connection {
   }
 
   async #exchange(url: URL, { method, headers, body }: Request, signal?: AbortSignal, isRepeated = false): Promise<Reply> {
-    signal?.throwIfAborted();
-    const deadline = AbortSignal.timeout(this.#exchangeMs);
     try {
-      const answer = await this.#client.request({
+      const answer = await exchange(url, {
+        ...this.#settings,
         method,
-        path: url.pathname + url.search,
         headers: { Accept: "application/json", ...(body !== undefined && { "Content-Type": "application/json" }), ...headers },
-        body: body === undefined ? null : JSON.stringify(body),
-        signal: signal === undefined ? deadline : AbortSignal.any([signal, deadline]),
+        body: JSON.stringify(body),
+        signal,
       });
-      const text = await answer.body.text();
-      return { status: answer.statusCode, header: (name) => [answer.headers[name]].flat()[0], body: parseJson(text) };
+      // Unlike Buffer's, this decoder drops a byte order mark, which some firmware sends.
+      const text = new TextDecoder().decode(answer.body);
+      return { status: answer.status, header: (name) => answer.headers[name], body: parseJson(text) };
     } catch (error) {
       signal?.throwIfAborted();
       const { code = "", message } = error as NodeJS.ErrnoException;
       // A device may close an idle connection just as it is used again.
       const isRepeatable = !isRepeated && ["GET", "DELETE"].includes(method);
-      if (isRepeatable && ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"].includes(code))
+      if (isRepeatable && ["ECONNRESET", "EPIPE"].includes(code))
         return this.#exchange(url, { method, link: url.href, headers: { ...headers } }, signal, true);
-      const reason = deadline.aborted ? `no answer within ${this.#exchangeMs / 1_000} s` : message.trim() || code;
-      throw new Error(`${this.origin}: ${reason}`, { cause: error });
+      throw new Error(`${this.origin}: ${message.trim() || code}`, { cause: error });
     }
   }
-}
-
-/**
- * `certificateFault` replaces Node's check, and the socket reaches undici only after it. TLS sessions are not resumed, because a resumed
- * one shows no certificate.
- */
-function connectorFor({ fingerprint, ca }: Endpoint): undici.buildConnector.connector {
-  if (fingerprint === undefined && ca === undefined) trustSystemAuthorities();
-  const connect = undici.buildConnector({
-    ca,
-    rejectUnauthorized: false,
-    maxCachedSessions: 0,
-    allowH2: false,
-    timeout: connectMs,
-  });
-  return (options, done) =>
-    connect(options, (error, socket) => {
-      if (error !== null) return done(error, null);
-      const fault = certificateFault(socket as TLSSocket, fingerprint, ca);
-      if (fault === null) return done(null, socket);
-      socket.destroy();
-      done(new Error(fault), null);
-    });
 }
 
 function certificateFault(socket: TLSSocket, pinned: string | undefined, ca: string | undefined): string | null {

@@ -96,7 +96,7 @@ export class Session {
   /** Works after an abort, and never fails. */
   async close(): Promise<void> {
     await this.#logOut();
-    await this.#connection.close();
+    this.#connection.close();
   }
 
   /** If it fails, the session expires by itself. */

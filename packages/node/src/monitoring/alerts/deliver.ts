@@ -1,5 +1,6 @@
 /** Makes one attempt to reach a receiver. A fault names codes only: an address may be a secret, and an answer may repeat one. */
-import { open, OutboundFault } from "@aether/cloud/internal/http/outbound";
+import { open } from "@aether/cloud/internal/http/outbound";
+import { OutboundFault } from "@aether/cloud/internal/http/pool";
 import { BadProxySetting } from "@aether/cloud/internal/http/proxy";
 import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
 import type { Target } from "@aether/core/internal/monitoring/receiver/target";
@@ -61,7 +62,7 @@ const codeTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "the connection is refused",
   ENOTFOUND: "its name does not resolve",
   ETIMEDOUT: `it does not answer within ${attemptMs / 1_000} s`,
-  ERR_INVALID_CHAR: "its token has characters that a header cannot carry",
+  UND_ERR_INVALID_ARG: "its token has characters that a header cannot carry",
 };
 
 /** Redirects are not followed: credentials go only where an operator has sent them. */
@@ -72,7 +73,8 @@ function send({ method, url, headers, body }: OutgoingRequest, ca: string | unde
   const request = { method, headers: { ...headers, "user-agent": `aether/${version}` }, body, ca, signal };
   return open(address, { ...request, withinMs: attemptMs, bytesMax: 0 }).then(
     (answer) => {
-      const code = answer.destroy().statusCode ?? 0;
+      answer.destroy();
+      const code = answer.status;
       const hint = code >= 300 && code < 400 ? "redirects are not followed" : statusHints[code];
       if (code < 200 || code >= 300) throw new Error(`it answers with status ${code}${hint === undefined ? "" : `; ${hint}`}`);
     },

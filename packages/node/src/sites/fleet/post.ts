@@ -29,8 +29,8 @@ export async function postSummary(address: string, ca: string, envelope: Envelop
       headers: { "content-type": "application/json" },
       body: JSON.stringify(envelope),
       ca,
-      verifyServer: (shown) =>
-        isMemberOf(ca, shown) ? null : "the server is no member of the hub, or the hub has another CA now",
+      verifyServer: (socket) =>
+        isMemberOf(ca, socket.getPeerX509Certificate()) ? null : "the server is no member of the hub, or the hub has another CA now",
       connectMs,
       withinMs,
       bytesMax: 16 * 1024,
@@ -52,8 +52,8 @@ export async function postSummary(address: string, ca: string, envelope: Envelop
 }
 
 /** Neither dates nor host names are checked. A site with a wrong clock must still be seen, and a hub may stand behind any address. */
-function isMemberOf(ca: string, shown: X509Certificate): boolean {
-  if (issuerIn(casIn(ca), shown) === undefined) return false;
+function isMemberOf(ca: string, shown: X509Certificate | undefined): boolean {
+  if (shown === undefined || issuerIn(casIn(ca), shown) === undefined) return false;
   const who = readIdentity(shown, null, () => false, null);
   return !isRefusal(who) && who.role === "member";
 }
