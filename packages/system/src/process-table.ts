@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, readdirSync, realpathSync } from "node:fs";
 import { errnoOf } from "./durable-file.ts";
+import { waitUntil } from "./wait.ts";
 
 export interface ProcessId {
   readonly pid: number;
@@ -64,14 +65,7 @@ export function signalProcess(target: ProcessId, signal: "SIGTERM" | "SIGKILL"):
 }
 
 /** Resolves true when the process has ended, false when it has not within `withinMs`. */
-export async function awaitEnd(target: ProcessId, withinMs: number): Promise<boolean> {
-  const until = performance.now() + withinMs;
-  while (isAlive(target)) {
-    if (performance.now() >= until) return false;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  return true;
-}
+export const awaitEnd = (target: ProcessId, withinMs: number): Promise<boolean> => waitUntil(() => !isAlive(target), withinMs);
 
 /**
  * Finds a process by two of its arguments standing together (`--config`, the file) and a line of its environment. This is

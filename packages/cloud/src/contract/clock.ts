@@ -1,3 +1,5 @@
+import { pause, systemTimer } from "@aether/system/internal/wait";
+
 /** Time and chance of everything in this package that waits, so that a test can bring its own. */
 export interface Clock {
   /** Unix milliseconds. */
@@ -9,19 +11,4 @@ export interface Clock {
 /** Uniform in [0, 1). */
 export type Random = () => number;
 
-export const systemClock: Clock = {
-  now: () => Date.now(),
-  sleep: (ms, signal) =>
-    new Promise((resolve, reject) => {
-      if (signal.aborted) return reject(signal.reason);
-      const stop = (): void => {
-        clearTimeout(timer);
-        reject(signal.reason);
-      };
-      const timer = setTimeout(() => {
-        signal.removeEventListener("abort", stop);
-        resolve();
-      }, ms);
-      signal.addEventListener("abort", stop, { once: true });
-    }),
-};
+export const systemClock: Clock = { now: () => Date.now(), sleep: (ms, signal) => pause(systemTimer, ms, signal) };

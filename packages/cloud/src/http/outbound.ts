@@ -81,7 +81,13 @@ export async function open(address: URL | string, request: OutboundRequest): Pro
   // The body's errors reach whoever reads it. An answer that nobody reads must not end the process.
   answer.body.on("error", () => undefined).on("close", release);
   const { statusCode: status, statusText, headers } = answer;
-  return { status, statusText, headers: joinRepeated(headers), body: read(answer.body, fail), destroy: () => void answer.body.destroy() };
+  return {
+    status,
+    statusText,
+    headers: joinRepeated(headers),
+    body: read(answer.body, fail),
+    destroy: () => void answer.body.destroy(),
+  };
 }
 
 /** A redirect that is not followed. Another attempt would meet it again. */
@@ -90,10 +96,17 @@ export class BadRedirect extends Error {}
 const redirectsMax = 8;
 
 /** For downloads. `ownHeaders` may hold a login, so they go only to the origin of the first URL. An HTTPS URL is never fetched by HTTP. */
-export async function openFollowingRedirects(first: URL, request: OutboundRequest, ownHeaders: Headers = {}): Promise<OpenAnswer> {
+export async function openFollowingRedirects(
+  first: URL,
+  request: OutboundRequest,
+  ownHeaders: Headers = {},
+): Promise<OpenAnswer> {
   let url = first;
   for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-    const answer = await open(url, { ...request, headers: { ...request.headers, ...(url.origin === first.origin && ownHeaders) } });
+    const answer = await open(url, {
+      ...request,
+      headers: { ...request.headers, ...(url.origin === first.origin && ownHeaders) },
+    });
     const { location } = answer.headers;
     if (answer.status < 300 || answer.status >= 400 || location === undefined) return answer;
     answer.destroy();

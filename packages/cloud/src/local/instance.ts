@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { isAbsolute, join, relative } from "node:path";
 import { millis } from "effect/Duration";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Instance, InstanceState, PowerAction } from "../contract/provider.ts";
 import { fault } from "./failure.ts";
 import { logFatalSignal } from "./fatal-signal.ts";
@@ -231,20 +232,14 @@ async function openLog(path: string) {
   return open(path, "a", 0o600);
 }
 
-/** Looks every 20 ms. A Deadline names the state it was found in last. */
+/** A Deadline names the state it was found in last. */
 export async function awaitInstance(
   poll: () => Promise<Instance>,
   want: readonly InstanceState[],
   withinMs: number,
 ): Promise<Instance> {
-  const until = performance.now() + withinMs;
-  for (;;) {
-    const instance = await poll();
-    if (want.includes(instance.state)) return instance;
-    if (performance.now() >= until) {
-      const message = `${instance.name} is ${instance.rawState} after ${withinMs} ms, wanted ${want.join(" or ")}`;
-      throw fault({ _tag: "Deadline", waitedFor: millis(withinMs), op: `await ${instance.name}`, message });
-    }
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  const instance = await waitUntil(poll, withinMs, { isDone: ({ state }) => want.includes(state) });
+  if (want.includes(instance.state)) return instance;
+  const message = `${instance.name} is ${instance.rawState} after ${withinMs} ms, wanted ${want.join(" or ")}`;
+  throw fault({ _tag: "Deadline", waitedFor: millis(withinMs), op: `await ${instance.name}`, message });
 }

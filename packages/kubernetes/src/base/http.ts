@@ -1,6 +1,7 @@
 /** HTTPS with limits, for the two APIs that this package speaks to. Neither is outside the site, so no proxy is asked. */
 import type { IncomingMessage } from "node:http";
 import { request, type RequestOptions } from "node:https";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 
 const connectMs = 3_000;
 const bodyBytesMax = 64 * 2 ** 20;
@@ -22,14 +23,9 @@ export function send(options: RequestOptions, body: string | undefined, silenceM
 }
 
 export async function readBody(answer: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > bodyBytesMax) throw new Error(`the answer has more than ${bodyBytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
+  const body = await readAtMost(answer, bodyBytesMax);
+  if (body === null) throw new Error(`the answer has more than ${bodyBytesMax} bytes`);
+  return body.toString();
 }
 
 /** Without empty lines. */

@@ -1,9 +1,9 @@
 /** The life of an agent's process: it locks the folder, joins if it must, and runs until it is stopped or has ended. */
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
 import { hostCheckTopic, type HostReport } from "@aether/core/internal/maintenance/host-check/protocol";
+import { waitUntil } from "@aether/system/internal/wait";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { bootClock } from "./boot-clock.ts";
@@ -203,7 +203,7 @@ export class AgentProcess {
     agent.stop();
     await streams.stop();
     // A node that has left or is revoked gives its workloads their grace.
-    while (!signal.aborted && work.observe().running.length > 0) await sleep(50);
+    await waitUntil(() => signal.aborted || work.observe().running.length === 0, Infinity);
     await Promise.all([work.close(), modules.close()]);
     this.stop();
     // No write may outlast the lock.

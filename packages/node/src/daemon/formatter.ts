@@ -3,11 +3,11 @@
  * an empty log for a member number. The daemon's phase is "opening" while it looks at the folder, "waiting" while it has none, "vouching"
  * while other members confirm its disk, and then "running".
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { retireFolder } from "@aether/store/internal/log/folder";
 import type { EventStore } from "@aether/store/internal/types";
 import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
+import { waitUntil } from "@aether/system/internal/wait";
 import { clientTls } from "../base/pki/tls.ts";
 import { readPeerAddresses, type PeerAddress } from "../cluster/member/peer-addresses.ts";
 import { gatherStatuses } from "../cluster/member/peer-status.ts";
@@ -28,7 +28,6 @@ const joinRetryMs = 1_000;
 const witnessMs = 1_000;
 /** How long a bootstrap waits for the folder to be looked at first. */
 const openingMs = 5_000;
-const pollMs = 20;
 
 export class Formatter {
   readonly #parts: Parts;
@@ -50,7 +49,7 @@ export class Formatter {
   ): Promise<Rejection | { readonly member: number; readonly created: boolean }> {
     return this.#formatting.run(async () => {
       const { cluster, node, dataDir, advertise, seeds } = this.#parts.configuration;
-      for (let waited = 0; this.#lifecycle.phase.kind === "opening" && waited < openingMs; waited += pollMs) await sleep(pollMs);
+      await waitUntil(() => this.#lifecycle.phase.kind !== "opening", openingMs);
       const phase = this.#lifecycle.phase;
       const facts = { clusterId: cluster.id, clusterName: cluster.name, node: node.name, member: node.member };
       const hadMember = phase.kind === "waiting" && (this.#lossVerdict !== "wiped" || (await retiredFolders(dataDir)).length > 0);

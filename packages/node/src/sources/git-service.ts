@@ -2,7 +2,6 @@
 import { randomUUID } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { fillPath } from "@aether/core/internal/kernel/route";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -10,6 +9,7 @@ import { gitSourceRoutes, type DriftPatch } from "@aether/core/internal/sources/
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
 import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { listFolder } from "@aether/system/internal/durable-file";
+import { waitUntil } from "@aether/system/internal/wait";
 import { clientTls } from "../base/pki/tls.ts";
 import { makePeerHttp, type PeerHttp } from "../cluster/member/peer-http.ts";
 import type { ClusterServices } from "../cluster/module.ts";
@@ -84,7 +84,7 @@ export class GitService {
     this.#ids.set(follower, id);
     if (given?.startsWith(`${id}.`) !== true) return { round: `${id}.${follower.ask()}`, done: false };
     const isDone = (): boolean => follower.hasEnded(Number(given.slice(id.length + 1)));
-    for (let left = waitMs; left > 0 && !isDone(); left -= 25) await sleep(25);
+    await waitUntil(isDone, waitMs);
     // A poll also ends with the leadership.
     return { round: given, done: isDone() && this.#followers.get(name) === follower };
   }

@@ -1,6 +1,7 @@
 /** Whether the cluster can spare a member for a restart. A cluster of one or two voters cannot: it pauses, provided that the other is healthy. */
 import { votersNeeded } from "@aether/core/internal/cluster/disruption/quorum-can-spare";
 import { entriesBehindMax } from "@aether/node/internal/cluster/upgrade/may-restart";
+import { waitUntil } from "@aether/system/internal/wait";
 import { viewCluster, type MemberView } from "./members.ts";
 import { clientOf, type MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
@@ -42,13 +43,8 @@ export async function refuseWithoutSpare(r: Reach): Promise<void> {
 
 /** Waits up to `spareMs` until the cluster can do without `name`. Null once it can; else what still stands in the way. */
 async function waitForSpare(r: Reach, name: string): Promise<string | null> {
-  const until = performance.now() + spareMs;
-  for (;;) {
-    const seen = await othersHold(r, name);
-    if ("ready" in seen) return null;
-    if (performance.now() >= until) return seen.waiting;
-    await new Promise((resume) => setTimeout(resume, 200));
-  }
+  const seen = await waitUntil(() => othersHold(r, name), spareMs, { isDone: (each) => "ready" in each, everyMs: 200 });
+  return "ready" in seen ? null : seen.waiting;
 }
 
 const spareMs = 5_000;

@@ -2,9 +2,10 @@
  * Runs a helper that follows a table in its run folder: the relay, or the DNS proxy. It is a process in a session of its own, which outlives
  * the agent and is started again when it dies.
  */
+import { waitUntil } from "@aether/system/internal/wait";
 import { controlSocket, exchange, tableFile } from "./control-socket.ts";
 import { spawnGuarded } from "./guard.ts";
-import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
+import type { ProxyFolder } from "./proxy-folder.ts";
 
 const startMs = 20_000;
 /** On a slow and busy host a start can take longer than one wait. To end the helper then would start it again for ever. */

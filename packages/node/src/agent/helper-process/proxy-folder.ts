@@ -5,10 +5,10 @@
 import { spawn } from "node:child_process";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { writeAtomicallySync } from "@aether/system/internal/durable-file";
 import { textIn } from "@aether/system/internal/read-or-empty";
+import { waitUntil } from "@aether/system/internal/wait";
 import { confine, removeCgroup } from "../workloads/runtime/cgroups.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../workloads/runtime/launcher.ts";
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../workloads/runtime/processes.ts";
@@ -16,8 +16,6 @@ import { lastWords, toolEnvironment } from "../workloads/runtime/tool.ts";
 
 export type GroupName = "proxy" | "keepalived" | "hashes";
 
-const pollMs = 10;
-const pollMsMax = 500;
 const killMs = 3_000;
 const opening = embed(import.meta.url, "./helper-opening.sh");
 
@@ -102,15 +100,4 @@ export class ProxyFolder {
     signalGroup(this.leaderOf("keepalived"), "SIGTERM");
     await this.end("keepalived", killMs);
   }
-}
-
-/** The pause grows with the wait: on a slow host the polls would take the processor from the program that is awaited. */
-export async function waitUntil(holds: () => boolean | Promise<boolean>, withinMs: number, pauseMs = pollMs): Promise<boolean> {
-  const began = performance.now();
-  while (!(await holds())) {
-    const waitedMs = performance.now() - began;
-    if (waitedMs >= withinMs) return false;
-    await sleep(Math.max(pauseMs, Math.min(pollMsMax, waitedMs / 20)));
-  }
-  return true;
 }

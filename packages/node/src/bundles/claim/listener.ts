@@ -5,9 +5,10 @@ import type { IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 import { makeOwnKey } from "../../base/pki/self-signed.ts";
 import { keyFingerprint } from "../../cluster/enrollment/join-file.ts";
-import { createAnonymousServer, readBody } from "../../cluster/enrollment/anonymous-server.ts";
+import { createAnonymousServer } from "../../cluster/enrollment/anonymous-server.ts";
 import { isSameProof } from "../../cluster/enrollment/proof.ts";
 import { claimantProof, claimPath, hostProof, type Claimant, type Grant } from "./code.ts";
 
@@ -96,7 +97,7 @@ class Claim {
 
   async answer(req: IncomingMessage): Promise<Answer> {
     if (req.method !== "POST" || req.url !== claimPath) return refusal(404, "this host waits for: aether cluster claim HOST");
-    const body = parseJson((await readBody(req, claimLimits.bodyBytes))?.toString("utf8") ?? "");
+    const body = parseJson((await readAtMost(req, claimLimits.bodyBytes))?.toString("utf8") ?? "");
     const { name, publicKey, proof } = isRecord(body) ? body : {};
     if (typeof name !== "string" || typeof publicKey !== "string") return refusal(400, "this is no claim");
     // Nothing is awaited from here until #isTaken is set, so claims that arrive together get no more tries, and one grant.

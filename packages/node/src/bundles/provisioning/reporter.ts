@@ -9,6 +9,7 @@ import { provisionings, reportEveryMs, silentMsMax } from "@aether/core/internal
 import type { Command } from "@aether/core/internal/kernel/command";
 import { hideSecrets, wholeText } from "@aether/core/internal/kernel/text/hide-secrets";
 import type { World } from "@aether/core/internal/kernel/world";
+import { waitUntil } from "@aether/system/internal/wait";
 
 export interface ReporterPorts {
   readonly world: () => World;
@@ -68,8 +69,7 @@ export class ProgressReporter {
   async #finish(command: Command): Promise<void> {
     const { submit, signal, pollMs = 2_000 } = this.#ports;
     this.#isOver = true;
-    for (const until = performance.now() + silentMsMax; performance.now() < until && !signal.aborted; await sleep(pollMs))
-      if (await submit(command)) return;
+    await waitUntil(async () => signal.aborted || (await submit(command)), silentMsMax, { everyMs: pollMs });
   }
 
   #clean(text: string): string {

@@ -12,6 +12,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/internal/git/object";
 import { NoSuchCommit } from "@aether/store/internal/git/repository";
+import { waitUntil } from "@aether/system/internal/wait";
 import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gateway/operations.ts";
 import { checkAudit } from "./audit-check.ts";
 import type { Behind } from "./catch-up.ts";
@@ -35,7 +36,6 @@ type Answer<S extends { readonly Type: unknown }> = Promise<S["Type"] | Rejectio
 const readingsMax = 8;
 /** How long a backup may take that somebody waits for. */
 const takenMs = 290_000;
-const takenPollMs = 50;
 
 /** How long a request waits for what this node has to fetch before it can answer. */
 const fetchMs = 6_000;
@@ -231,18 +231,18 @@ export function verifyBackup(d: BackupDeps, name?: string): Answer<typeof shapes
 export async function triggerBackup(d: BackupDeps, asked: Asked, cause: string): Answer<typeof shapes.BackupTaken> {
   const requested = await submitCommand(d, asked, RequestBackup.unparsed(d.cluster.name, { cause }));
   if ("rejected" in requested) return requested;
-  for (const until = performance.now() + takenMs; performance.now() < until;) {
-    const { last, failed } = backupsOf(d.store.world);
-    if (last !== null && last.upTo >= requested.index) {
-      const { commit, upTo, tookMs, bytes, things, changed, holders, note } = last;
-      // A failed fetch does not fail the backup: other members hold the commit, and a later read here reports the failure.
-      await d.backups.newest(fetchMs).catch(() => undefined);
-      return { commit, index: upTo, tookMs, bytes, things, changed, holders, note, new: bytes > 0 };
-    }
-    if (failed !== null && failed.request >= requested.index)
-      return reject("not_ready", `the backup was not written: ${failed.why}`, failed.hint);
-    await new Promise((resume) => setTimeout(resume, takenPollMs));
+  const isCovered = (index = -1): boolean => index >= requested.index;
+  const { last, failed } = await waitUntil(() => backupsOf(d.store.world), takenMs, {
+    isDone: (seen) => isCovered(seen.last?.upTo) || isCovered(seen.failed?.request),
+  });
+  if (last !== null && isCovered(last.upTo)) {
+    const { commit, upTo, tookMs, bytes, things, changed, holders, note } = last;
+    // A failed fetch does not fail the backup: other members hold the commit, and a later read here reports the failure.
+    await d.backups.newest(fetchMs).catch(() => undefined);
+    return { commit, index: upTo, tookMs, bytes, things, changed, holders, note, new: bytes > 0 };
   }
+  if (failed !== null && isCovered(failed.request))
+    return reject("not_ready", `the backup was not written: ${failed.why}`, failed.hint);
   const message = `asked for at index ${requested.index}, and neither written nor failed within ${takenMs / 1_000} s`;
   return reject("deadline", message, "aether backup list shows it when it is there");
 }

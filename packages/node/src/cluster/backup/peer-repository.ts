@@ -3,6 +3,7 @@ import { request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import * as Schema from "effect/Schema";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 import { tlsAgent, type ClientTlsOptions } from "../../base/pki/tls.ts";
 import { filesMax, type MirrorSource } from "./mirror.ts";
 import { repositoryPath } from "./repository-routes.ts";
@@ -46,14 +47,9 @@ export function makePeerRepositories(tls: ClientTlsOptions, dialAt: (address: st
   return {
     at: (address) => ({
       listing: async () => {
-        const chunks: Buffer[] = [];
-        let bytes = 0;
-        for await (const chunk of await get(address, repositoryPath, listingMs)) {
-          bytes += (chunk as Buffer).length;
-          if (bytes > listingBytesMax) throw new Error(`the listing of ${address} is longer than ${listingBytesMax} bytes`);
-          chunks.push(chunk as Buffer);
-        }
-        return decode(JSON.parse(Buffer.concat(chunks).toString("utf8")));
+        const listing = await readAtMost(await get(address, repositoryPath, listingMs), listingBytesMax);
+        if (listing === null) throw new Error(`the listing of ${address} is longer than ${listingBytesMax} bytes`);
+        return decode(JSON.parse(listing.toString()));
       },
       read: async function* (name) {
         yield* (await get(address, `${repositoryPath}/${name}`, idleMs)) as AsyncIterable<Buffer>;

@@ -42,15 +42,3 @@ function admitSocket(socket: Socket, sockets: Set<Socket>): void {
     sockets.delete(socket);
   });
 }
-
-/** Null when it is longer than `bytesMax`; what is more is not kept. */
-export async function readBody(req: IncomingMessage, bytesMax: number): Promise<Buffer | null> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of req) {
-    bytes += (chunk as Buffer).length;
-    if (bytes > bytesMax) return null;
-    chunks.push(chunk as Buffer);
-  }
-  return Buffer.concat(chunks);
-}

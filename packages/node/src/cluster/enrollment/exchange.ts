@@ -2,6 +2,7 @@
 import { Agent, request, type IncomingMessage } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 
 const answerBytesMax = 16 * 1024;
 
@@ -53,26 +54,13 @@ export async function post(
 ): Promise<Answered> {
   // A request on a connection that has ended would wait for ever.
   if (!agent.isOpen) throw new Error("the connection was closed");
-  const response = await new Promise<IncomingMessage>((resolve, fail) => {
-    const sent = request({
-      agent,
-      path,
-      method: "POST",
-      headers: { ...headers, host: "node", "content-length": body.length },
-      signal,
-    });
-    sent.once("response", resolve);
-    sent.once("error", fail);
-    sent.end(body);
-  });
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    bytes += (chunk as Buffer).length;
-    if (bytes > answerBytesMax) throw new Error(`the answer has more than ${answerBytesMax} bytes`);
-    chunks.push(chunk as Buffer);
-  }
-  const json: unknown = JSON.parse(Buffer.concat(chunks).toString("utf8"));
+  const options = { agent, path, method: "POST", headers: { ...headers, host: "node", "content-length": body.length }, signal };
+  const response = await new Promise<IncomingMessage>(
+    (resolve, fail) => void request(options, resolve).on("error", fail).end(body),
+  );
+  const answer = await readAtMost(response, answerBytesMax);
+  if (answer === null) throw new Error(`the answer has more than ${answerBytesMax} bytes`);
+  const json: unknown = JSON.parse(answer.toString());
   if (typeof json !== "object" || json === null) throw new Error("the answer is no object");
   return { status: response.statusCode ?? 0, body: json as Answered["body"] };
 }

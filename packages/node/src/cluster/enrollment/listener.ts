@@ -12,9 +12,10 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { writePrivateFile } from "@aether/system/internal/durable-file";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 import type { Log } from "../../base/process/log.ts";
 import { makeOwnKey, type OwnKey } from "../../base/pki/self-signed.ts";
-import { createAnonymousServer, readBody } from "./anonymous-server.ts";
+import { createAnonymousServer } from "./anonymous-server.ts";
 import { keyFingerprint, type JoinFile } from "./join-file.ts";
 import { buildNodeFiles, joinBundleBytesMax } from "./join-bundle.ts";
 import { freshNonce, isNonce, isSameProof, provisionerProof, nodeProof, type Encounter } from "./proof.ts";
@@ -140,7 +141,7 @@ class EnrollmentListener {
   }
 
   async #hello(req: IncomingMessage): Promise<Answer> {
-    const body = await readBody(req, helloBytesMax);
+    const body = await readAtMost(req, helloBytesMax);
     const provisionerNonce = body === null ? undefined : nonceIn(body);
     if (provisionerNonce === undefined) return refusal(400, "no nonce");
     if (this.#greeted.has(req.socket)) return refusal(409, "one hello for a connection");
@@ -154,7 +155,7 @@ class EnrollmentListener {
   async #joinBundle(req: IncomingMessage): Promise<Answer> {
     const encounter = this.#encounters.get(req.socket);
     this.#encounters.delete(req.socket);
-    const body = await readBody(req, joinBundleBytesMax);
+    const body = await readAtMost(req, joinBundleBytesMax);
     if (body === null) return refusal(413, `a join bundle has at most ${joinBundleBytesMax} bytes`);
     const { joinFile } = this.#options;
     if (encounter === undefined || !isSameProof(provisionerProof(joinFile, encounter, body), req.headers[proofHeader])) {

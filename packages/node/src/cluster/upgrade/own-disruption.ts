@@ -1,10 +1,10 @@
 /** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/maintenance.md). */
-import { setTimeout as sleep } from "node:timers/promises";
 import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/internal/cluster/disruption/commands";
 import { budgetId, disruptionOf } from "@aether/core/internal/cluster/disruption/state";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { isClusterBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Gateway } from "../gateway/gateway.ts";
 import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { startedAt } from "../../base/process/usage.ts";
@@ -32,11 +32,11 @@ export async function beginOwnDisruption(
     forMs: Math.min(forMs, disruptionMsMax),
     process: startedAt,
   });
-  for (const until = performance.now() + patienceMs; ; await sleep(200)) {
-    const answer = await submitCommand(d, { caller, requestKey: null, ifMatch: null }, command);
-    if (!("rejected" in answer)) return { index: answer.index };
-    if (answer.reason !== "quorum_at_risk" || performance.now() >= until) return answer;
-  }
+  const answer = await waitUntil(() => submitCommand(d, { caller, requestKey: null, ifMatch: null }, command), patienceMs, {
+    isDone: (seen) => !("rejected" in seen) || seen.reason !== "quorum_at_risk",
+    everyMs: 200,
+  });
+  return "rejected" in answer ? answer : { index: answer.index };
 }
 
 export async function endOwnDisruption(d: { readonly gateway: Gateway; readonly node: string }, index: number): Promise<void> {

@@ -1,6 +1,7 @@
 /** Waits until a fence device (a "switch") has carried out a power order. */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
+import { pause } from "@aether/system/internal/wait";
 import { isRefused } from "../bmc/refused.ts";
 import type { PowerReading, FenceDevice } from "../devices/fence-device.ts";
 
@@ -36,13 +37,5 @@ export const tryReading = (power: FenceDevice, signal: AbortSignal) =>
 /** Until an abort, or at least so long: timers can fire early. */
 export async function sleep(timers: Clock, ms: number, signal: AbortSignal): Promise<void> {
   for (const until = timers.now() + ms; timers.now() < until && !signal.aborted;)
-    await new Promise<void>((resolve) => {
-      const wake = () => {
-        cancel();
-        signal.removeEventListener("abort", wake);
-        resolve();
-      };
-      const cancel = timers.after(Math.ceil(until - timers.now()), wake);
-      signal.addEventListener("abort", wake);
-    });
+    await pause(timers, Math.ceil(until - timers.now()), signal).catch(() => undefined);
 }

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rmdir } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { listFolder } from "@aether/system/internal/durable-file";
 import { runToEnd } from "@aether/system/internal/run-to-end";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Partition } from "../hardware/gpt.ts";
 
 export interface Volume {
@@ -27,8 +27,6 @@ export interface Host {
 }
 
 const programMs = 2 * 3_600_000;
-const deviceWait = { tries: 200, pauseMs: 50 };
-const unmountWait = { tries: 50, pauseMs: 200 };
 
 export const runProgram: Host["run"] = async ([program = "", ...args], input = "") => {
   const { error, stdout, stderr } = await runToEnd(program, args, { timeout: programMs, maxBuffer: 64 << 20 }, (stdin) =>
@@ -48,7 +46,7 @@ export const thisHost: Host = {
     if (/^sr\d/.test(disk)) return withLoop(disk, partition, work);
     if (partition.number === 0) return work(`/dev/${disk}`);
     const path = `/dev/${disk}${/\d$/.test(disk) ? "p" : ""}${partition.number}`;
-    for (let tries = 0; tries < deviceWait.tries && !existsSync(path); tries++) await sleep(deviceWait.pauseMs);
+    await waitUntil(() => existsSync(path), 10_000);
     return work(path);
   },
   mounted: (volume, type, mode, work) =>
@@ -75,10 +73,8 @@ export const thisHost: Host = {
  * detached lazily: the next step may repair or format the partition.
  */
 export async function unmount(run: Host["run"], folder: string): Promise<void> {
-  for (let left = unmountWait.tries; left > 1; left--) {
-    if (await succeeds(run(["umount", folder]))) return;
-    await sleep(unmountWait.pauseMs);
-  }
+  if (await waitUntil(() => succeeds(run(["umount", folder])), 10_000, { everyMs: 200 })) return;
+  // The last attempt tells why it fails.
   await run(["umount", folder]);
 }
 

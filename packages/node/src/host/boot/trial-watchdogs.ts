@@ -2,11 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { errnoOf, listFolder, readIfThere } from "@aether/system/internal/durable-file";
+import { waitUntil } from "@aether/system/internal/wait";
 import { trialWatchdogsFolder } from "./generations.ts";
-
-const feederWait = { tries: 200, pauseMs: 50 };
 
 /** On the kernel's command line of a trial that starts softdog by the module's parameters, as one of NixOS does. */
 export const softdogParameter = "aether.softdog";
@@ -39,10 +37,8 @@ export async function releaseHardwareWatchdogs(root: string): Promise<void> {
     const feeds = async () => (await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "")).endsWith(`/dev/${name}\0`);
     // At this signal busybox's `watchdog` disarms the device.
     if (await feeds()) process.kill(pid, "SIGTERM");
-    for (let tries = 0; await feeds(); tries++) {
-      if (tries === feederWait.tries) throw new Error(`process ${pid} does not let go of /dev/${name}`);
-      await sleep(feederWait.pauseMs);
-    }
+    if (!(await waitUntil(async () => !(await feeds()), 10_000)))
+      throw new Error(`process ${pid} does not let go of /dev/${name}`);
     await rm(join(root, trialWatchdogsFolder, name), { force: true });
   }
 }

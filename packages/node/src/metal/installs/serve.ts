@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { installArtifactsPath, installPath } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { machines } from "@aether/core/internal/metal/machine/state";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 import { plainAddress } from "../../base/http/plain-address.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { SessionPorts } from "../../cluster/agent-sessions/ports.ts";
@@ -92,14 +93,10 @@ async function readBody(
 ): Promise<{ readonly fields: Record<string, unknown> } | Rejection> {
   const tooLarge = reject("too_large", `this call has at most ${bytesMax} bytes`);
   if (Number(request.headers["content-length"]) > bytesMax) return tooLarge;
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    if ((bytes += chunk.length) > bytesMax) return tooLarge;
-    chunks.push(chunk);
-  }
+  const body = await readAtMost(request.iterator({ destroyOnReturn: false }), bytesMax);
+  if (body === null) return tooLarge;
   try {
-    const fields: unknown = JSON.parse(Buffer.concat(chunks).toString());
+    const fields: unknown = JSON.parse(body.toString());
     if (typeof fields === "object" && fields !== null) return { fields: fields as Record<string, unknown> };
   } catch {
     // Refused below.

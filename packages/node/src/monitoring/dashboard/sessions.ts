@@ -3,7 +3,6 @@
  * one-time code. Signing in with it turns the same row into a session, with a new secret for the browser's token.
  */
 import { hash, randomBytes } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { supports } from "@aether/core/internal/cluster/cluster/state";
 import {
   CreateDashboardLink,
@@ -18,6 +17,7 @@ import { reject, type Command, type Rejection } from "@aether/core/internal/kern
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import type { PersonRole } from "@aether/core/internal/kernel/person";
+import { waitUntil } from "@aether/system/internal/wait";
 import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { StrangerLimits } from "../../identity/login/limits.ts";
 import type { LoginTerms } from "../../identity/login/service.ts";
@@ -188,7 +188,7 @@ export class Sessions {
     const { store } = this.#parts;
     if (store.applied >= index || this.#waiting >= waitingMax) return store.applied >= index;
     this.#waiting++;
-    for (let waitedMs = 0; store.applied < index && waitedMs < catchUpMs; waitedMs += 20) await sleep(20);
+    await waitUntil(() => store.applied >= index, catchUpMs);
     this.#waiting--;
     return store.applied >= index;
   }

@@ -1,8 +1,8 @@
 /** Handlers of `aether why` and `aether diff --from`. Their code is loaded at the first request. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { whyRoutes } from "@aether/core/internal/monitoring/why/routes";
+import { waitUntil } from "@aether/system/internal/wait";
 import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { readPoint } from "../../cluster/gateway/operations.ts";
 import type { WorldParts } from "../../cluster/server/declared-handlers.ts";
@@ -33,12 +33,8 @@ export function whyHandlers(): Handler<WhyParts>[] {
   };
 
   /** The jobs of one pipeline often fail together, and an explanation takes only a moment. */
-  async function awaitTurn(tenant: string | undefined): Promise<(() => void) | Rejection> {
-    for (const until = performance.now() + turnWaitMs; ; await sleep(50)) {
-      const turn = takeTurn(tenant);
-      if (!("rejected" in turn) || performance.now() > until) return turn;
-    }
-  }
+  const awaitTurn = (tenant: string | undefined): Promise<(() => void) | Rejection> =>
+    waitUntil(() => takeTurn(tenant), turnWaitMs, { isDone: (turn) => !("rejected" in turn) });
 
   async function inTurn<A>(parts: WhyParts, caller: Identity, isStale: boolean, work: () => Promise<A>): Promise<A | Rejection> {
     const index = await readPoint(parts, isStale ? "stale" : "linearizable");

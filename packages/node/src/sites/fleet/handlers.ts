@@ -8,8 +8,8 @@ import { listedSite, showSite } from "@aether/core/internal/sites/fleet/show";
 import { sites } from "@aether/core/internal/sites/fleet/state";
 import { envelopeBytesMax, type Envelope } from "@aether/core/internal/sites/fleet/statement";
 import { hubRoutes } from "@aether/core/internal/sites/hub/routes";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 import { sendProblem } from "../../base/http/problem.ts";
-import { readBody } from "../../cluster/enrollment/anonymous-server.ts";
 import { readPoint, type Consistency, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import type { Heartbeats } from "./heartbeats.ts";
@@ -59,7 +59,7 @@ export async function serveSite(intake: Intake, request: IncomingMessage, respon
   const answerTimer = setTimeout(() => socket.destroy(), answerMs).unref();
   socket.once("close", () => [bodyTimer, answerTimer].forEach(clearTimeout));
   try {
-    const body = await readBody(request, envelopeBytesMax);
+    const body = await readAtMost(request, envelopeBytesMax);
     clearTimeout(bodyTimer);
     const answer =
       body === null ? reject("too_large", "the summary is too large") : await intake.take(parseJson(body.toString()));

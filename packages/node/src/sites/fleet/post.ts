@@ -30,7 +30,9 @@ export async function postSummary(address: string, ca: string, envelope: Envelop
       body: JSON.stringify(envelope),
       ca,
       verifyServer: (socket) =>
-        isMemberOf(ca, socket.getPeerX509Certificate()) ? null : "the server is no member of the hub, or the hub has another CA now",
+        isMemberOf(ca, socket.getPeerX509Certificate())
+          ? null
+          : "the server is no member of the hub, or the hub has another CA now",
       connectMs,
       withinMs,
       bytesMax: 16 * 1024,

@@ -1,6 +1,5 @@
 /** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/cluster.md). */
 import { randomBytes } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";
 import { locateBackupReader } from "@aether/core/internal/workloads/exec/backup-stream";
 import { forwardRefusal } from "@aether/core/internal/workloads/exec/forward";
@@ -21,6 +20,7 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import { execRefusal } from "@aether/core/internal/workloads/tenant/policy";
 import type { EventStore } from "@aether/store/internal/types";
 import type { WebSocket } from "ws";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { StreamFrame } from "../../agent/workloads/streams/hop.ts";
 import { openHop } from "../../cluster/client/open-hop.ts";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
@@ -51,7 +51,6 @@ type InstanceRequest = Exclude<StreamRequest, LogSearchRequest>;
 
 const barrierMs = 5_000;
 const redialMs = 10_000;
-const againMs = 1_000;
 const sweepMs = 10_000;
 
 export class StreamService {
@@ -170,14 +169,10 @@ export class StreamService {
   }
 
   /** An agent that counts as reachable may be between two sessions, and gets time to dial. */
-  async find(node: string): Promise<WebSocket | null> {
-    const until = performance.now() + redialMs;
-    for (;;) {
-      const ws = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
-      if (ws !== null || performance.now() > until || this.#parts.store.world.get(agents, node)?.row.contact !== "reachable")
-        return ws;
-      await sleep(againMs);
-    }
+  find(node: string): Promise<WebSocket | null> {
+    const reach = async () => (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
+    const isReachable = (): boolean => this.#parts.store.world.get(agents, node)?.row.contact === "reachable";
+    return waitUntil(reach, redialMs, { isDone: (ws) => ws !== null || !isReachable(), everyMs: 1_000 });
   }
 
   /** A client cannot choose stale rows while this member has a quorum. */

@@ -1,10 +1,10 @@
 /** The component `rke2`, installed as https://docs.rke2.io/install/airgap describes it. It is installed when its node is Ready. */
 import { readlink } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { rke2AgentKeys } from "@aether/core/internal/bundles/components/rke2-keys";
 import { rke2Settings, type Rke2Settings } from "@aether/core/internal/bundles/components/rke2";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { lastLines } from "../launcher/host.ts";
@@ -13,7 +13,6 @@ import { decideJoin, formatJoin, hasJoined, readJoin, rke2Paths, type Rke2Join }
 import { planUnit, planUnitEnd, reloadSystemd } from "./units.ts";
 
 const readyMs = 900_000;
-const pollMs = 2_000;
 
 export const planRke2: Planner = async (component, host, previous) => {
   const settings = readSettings(rke2Settings, component);
@@ -118,15 +117,10 @@ async function findObstacle(host: LauncherHost, { config }: Rke2Settings): Promi
 const awaitReady = (host: LauncherHost, settings: Rke2Settings, unit: string): Step => ({
   text: "the RKE2 node is not known to be Ready: wait for it",
   async apply() {
-    for (const deadline = performance.now() + readyMs; ; await sleep(pollMs, undefined, { signal: host.signal })) {
-      const obstacle = await findObstacle(host, settings);
-      if (obstacle === null) return;
-      if (performance.now() > deadline)
-        throw new LauncherFault(
-          "component",
-          `the node is not Ready after ${readyMs / 60_000} minutes: ${obstacle}`,
-          `see journalctl -u ${unit}`,
-        );
-    }
+    const polling = { isDone: (found: string | null) => found === null, everyMs: 2_000, signal: host.signal };
+    const obstacle = await waitUntil(() => findObstacle(host, settings), readyMs, polling);
+    if (obstacle === null) return;
+    const message = `the node is not Ready after ${readyMs / 60_000} minutes: ${obstacle}`;
+    throw new LauncherFault("component", message, `see journalctl -u ${unit}`);
   },
 });

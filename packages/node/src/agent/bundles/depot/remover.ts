@@ -3,9 +3,9 @@ import type { RemovalReceipt, RemovalReport } from "@aether/core/internal/bundle
 import { removalsInView, type RemovalOrder } from "@aether/core/internal/bundles/role-removal/view-key";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { pause } from "@aether/system/internal/wait";
 import { oneLine } from "../../maintenance/operation/bounds.ts";
 import type { Reporter } from "../../maintenance/operation/handler.ts";
-import { pause } from "../../maintenance/operation/pause.ts";
 import type { Orders } from "../../ports.ts";
 import { faultText, LauncherFault, type LauncherResult } from "../launcher/events.ts";
 import type { PullPorts } from "./first-pull.ts";

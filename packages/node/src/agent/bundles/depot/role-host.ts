@@ -5,9 +5,9 @@ import { needsPassword, passwordPath } from "@aether/core/internal/bundles/node-
 import { rke2NodesInView } from "@aether/core/internal/bundles/rke2/view-key";
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
 import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
+import { pause } from "@aether/system/internal/wait";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import type { OperationHost } from "../../maintenance/operation/handlers.ts";
-import { pause } from "../../maintenance/operation/pause.ts";
 import type { View } from "../../ports.ts";
 import { hasJoined } from "../components/rke2-join.ts";
 import { LauncherFault, type LauncherResult } from "../launcher/events.ts";

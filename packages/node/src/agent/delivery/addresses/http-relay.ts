@@ -7,6 +7,7 @@ import type { HostPort } from "@aether/core/internal/kernel/address";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { waitUntil } from "@aether/system/internal/wait";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { obstacleAt } from "../../helper-process/free-port.ts";
 import { renderRelayConfiguration } from "../ingress/haproxy/configuration.ts";
@@ -14,7 +15,7 @@ import { Haproxy, haproxyObstacle } from "../ingress/haproxy/haproxy.ts";
 import { proxyUids } from "../ingress/network-ports.ts";
 import type { ProxyRouting, ProxyTable } from "../ingress/ports.ts";
 import { spawnGuarded } from "../../helper-process/guard.ts";
-import { waitUntil, type ProxyFolder } from "../../helper-process/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { httpRelayFolder } from "./kernel.ts";
 import type { Forward } from "./table.ts";
 

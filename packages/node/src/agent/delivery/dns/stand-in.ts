@@ -6,9 +6,10 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
+import { waitUntil } from "@aether/system/internal/wait";
 import { endpointsFile, type AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { ProxyFolder, waitUntil } from "../../helper-process/proxy-folder.ts";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
 

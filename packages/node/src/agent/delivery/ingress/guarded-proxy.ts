@@ -2,6 +2,7 @@
 import { addAbortListener } from "node:events";
 import type { ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { waitUntil } from "@aether/system/internal/wait";
 import { findUndecidedProxy } from "../../old-data/undecided-proxy.ts";
 import { signalGroup } from "../../workloads/runtime/processes.ts";
 import { BuiltinProxy } from "./builtin/client.ts";
@@ -11,7 +12,7 @@ import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
 import { HashHelper } from "./haproxy/hash-helper.ts";
 import { forever, type Cut, type Proxy, type ProxyProcess, type ProxyTable } from "./ports.ts";
 import { spawnGuarded } from "../../helper-process/guard.ts";
-import { waitUntil, type ProxyFolder } from "../../helper-process/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { VirtualAddressController } from "./virtual-address.ts";
 
 /** What differs between HAProxy and the built-in proxy. */

@@ -3,8 +3,9 @@ import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/settings";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { waitUntil } from "@aether/system/internal/wait";
 import { spawnGuarded } from "../../helper-process/guard.ts";
-import { waitUntil, type ProxyFolder } from "../../helper-process/proxy-folder.ts";
+import type { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 
 const startMs = 1_000;
 const restartMs = 4_000;

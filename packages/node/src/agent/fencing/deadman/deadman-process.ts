@@ -7,9 +7,9 @@ import { spawn } from "node:child_process";
 import { rmSync } from "node:fs";
 import { setPriority } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { writeAtomicallySync } from "@aether/system/internal/durable-file";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
+import { waitUntil } from "@aether/system/internal/wait";
 import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
@@ -17,7 +17,6 @@ import { systemPath } from "../../workloads/runtime/shim.ts";
 import { deadmanScript } from "./script.ts";
 import type { Watchdog } from "./watchdog.ts";
 
-const pollMs = 10;
 const patienceMs = 5_000;
 
 export class DeadmanProcess {
@@ -63,7 +62,7 @@ export class DeadmanProcess {
     else this.#spawn(watchdog);
     const { id } = this;
     const isReady = (): boolean => this.read("ready") === `${id?.pid} ${id?.start}\n`;
-    await waitUntil(() => isReady() || !isAlive(id));
+    await waitUntil(() => isReady() || !isAlive(id), patienceMs);
     return isReady();
   }
 
@@ -75,7 +74,7 @@ export class DeadmanProcess {
     if (this.id !== null && (isAlive(this.id) || this.watchdog !== null)) await this.ensure(this.watchdog);
     const { id } = this;
     if (isAlive(id)) signalGroup(id, "SIGTERM");
-    await waitUntil(() => !isAlive(id));
+    await waitUntil(() => !isAlive(id), patienceMs);
     if (!isAlive(id) && this.exists) rmSync(this.path, { recursive: true, force: true });
   }
 
@@ -112,9 +111,4 @@ function raisePriority(pid: number): void {
   } catch {
     // Only root may.
   }
-}
-
-/** Gives up silently after `patienceMs`, so the caller must test the condition again. */
-async function waitUntil(holds: () => boolean): Promise<void> {
-  for (let waitedMs = 0; waitedMs < patienceMs && !holds(); waitedMs += pollMs) await sleep(pollMs);
 }

@@ -8,15 +8,14 @@ import { createReadStream } from "node:fs";
 import { mkdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/system/internal/durable-file";
+import { waitUntil } from "@aether/system/internal/wait";
 import { isAlive, maskedDescriptors, processOf, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
 import type { Command } from "./driver.ts";
 
 const outputBytesMax = 16_384;
-const pollMs = 100;
 
 const script = embed(import.meta.url, "./detached.sh");
 
@@ -65,7 +64,7 @@ export class DetachedCommands {
 
   async wait(name: string, signal: AbortSignal): Promise<{ code: number | null; output: string }> {
     const leader = await this.#processOf(name);
-    while (isAlive(leader)) await sleep(pollMs, undefined, { signal });
+    await waitUntil(() => !isAlive(leader), Infinity, { signal });
     const code = Number.parseInt((await readIfThere(join(this.folder, name, "exit"))) ?? "", 10);
     return { code: Number.isNaN(code) ? null : code, output: await readEnd(join(this.folder, name, "output")) };
   }

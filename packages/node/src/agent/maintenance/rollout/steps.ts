@@ -9,9 +9,9 @@
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { RolloutFacts, RolloutOrder, RolloutStep } from "@aether/core/internal/maintenance/rollout/protocol";
+import { pause } from "@aether/system/internal/wait";
 import { ownView } from "../../link/view.ts";
 import type { Step, StepContext, StepResult } from "../operation/handler.ts";
-import { pause } from "../operation/pause.ts";
 import type { Call, Observed, SystemDriver } from "./driver.ts";
 import { findFault } from "./health-gate.ts";
 import type { RolloutPorts } from "./ports.ts";

@@ -6,7 +6,7 @@
  */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Evidence } from "@aether/core/internal/maintenance/operation/agent-order";
-import { pause } from "../operation/pause.ts";
+import { pause } from "@aether/system/internal/wait";
 import type { Observed, SystemDriver } from "./driver.ts";
 import { findFault } from "./health-gate.ts";
 import type { RolloutPorts } from "./ports.ts";

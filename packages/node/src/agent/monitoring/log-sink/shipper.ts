@@ -1,8 +1,8 @@
 /** Sends a node's logs to the sinks of its view, and stores how far each has got. It needs no member. */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { LogSinkReport } from "@aether/core/internal/cluster/agent/events";
 import type { LogSinkCheckAnswer, LogSinkCheckQuestion } from "@aether/core/internal/monitoring/log-sink/protocol";
 import type { LogSinkRow } from "@aether/core/internal/monitoring/log-sink/state";
+import { waitUntil } from "@aether/system/internal/wait";
 import { faultText } from "../../../host/sinks/attempts.ts";
 import { logSinksFile } from "../../folder.ts";
 import type { NodeWorkOptions } from "../../node-work-options.ts";
@@ -48,13 +48,10 @@ export class LogShipper {
   }
 
   async check({ name, revision }: LogSinkCheckQuestion): Promise<LogSinkCheckAnswer> {
-    for (let waitedMs = 0; waitedMs < viewWaitMs; waitedMs += 100) {
-      const shipment = this.#shipments.get(name);
-      if (shipment !== undefined && shipment.row.revision >= revision)
-        return { fault: await shipment.check().then(() => null, faultText) };
-      await sleep(100);
-    }
-    return { fault: "the node has not been told of the sink yet" };
+    const isTold = (): boolean => (this.#shipments.get(name)?.row.revision ?? -1) >= revision;
+    const shipment = (await waitUntil(isTold, viewWaitMs)) ? this.#shipments.get(name) : undefined;
+    if (shipment === undefined) return { fault: "the node has not been told of the sink yet" };
+    return { fault: await shipment.check().then(() => null, faultText) };
   }
 
   async close(): Promise<void> {

@@ -4,7 +4,8 @@
  */
 import { hash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
-import { ProxyFolder, waitUntil } from "../../helper-process/proxy-folder.ts";
+import { waitUntil } from "@aether/system/internal/wait";
+import { ProxyFolder } from "../../helper-process/proxy-folder.ts";
 import { exitsWithZero, failureMessage, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
 import { Programs } from "../programs.ts";
 import type { Device, KernelState } from "./ports.ts";
@@ -69,7 +70,9 @@ export class TunnelInterface {
     await ip("-netns", this.#namespace, "link", "set", interfaceNames[this.#device], "mtu", String(mtus[this.#device]), "up");
     if (engine === "kernel") return;
     // wireguard-go notices that only within a second. Until then it would accept a port that is in use, and stay deaf.
-    await waitUntil(async () => (await runTool("wg", ["show", this.#firstName, "listen-port"])) !== "0", startMs, 100);
+    await waitUntil(async () => (await runTool("wg", ["show", this.#firstName, "listen-port"])) !== "0", startMs, {
+      everyMs: 100,
+    });
   }
 
   /** wireguard-go writes a line for each packet that it cannot send, and its log is in memory. */

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { reportLimits } from "@aether/core/internal/network/protocol/report";
 import type { NetworkNodeView } from "@aether/core/internal/network/protocol/view-key";
+import { pause } from "@aether/system/internal/wait";
 import { tunnelKeysFile } from "../../folder.ts";
 import { makeKeyPairs, publicHalves, type StoredKeys } from "./keys.ts";
 import type { Peer } from "./peer.ts";
@@ -58,7 +59,7 @@ export class Rotation {
     while (this.#isDue()) {
       const mayStep = this.keys.next === undefined || (await this.#arePeersReady());
       if (mayStep && this.#isDue()) await this.#step();
-      await new Promise<void>((resume) => this.#ports.clock.after(pollMs, resume));
+      await pause(this.#ports.clock, pollMs);
     }
     if (this.#phase === "running") this.#phase = "idle";
   }

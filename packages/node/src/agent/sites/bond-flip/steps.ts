@@ -3,8 +3,8 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isReplicated, replicationFault, type FlipOrder, type StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { DrbdDevice } from "@aether/core/internal/sites/facts/events";
 import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
+import { pause } from "@aether/system/internal/wait";
 import type { Step, StepContext, StepHandler, StepResult } from "../../maintenance/operation/handler.ts";
-import { pause } from "../../maintenance/operation/pause.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { isUnclosed, type FlipCommand, type FlipNote } from "./note.ts";
 

@@ -10,6 +10,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { armWithinMs, bondFault, type FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { Bond } from "@aether/core/internal/sites/facts/events";
 import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
+import { pause } from "@aether/system/internal/wait";
 import type { AgentPorts } from "../../ports.ts";
 import type { FlipCommand, FlipNote } from "./note.ts";
 import { Peer, type EndState, type PeerSocket } from "./peer.ts";
@@ -332,7 +333,7 @@ export class Trial {
   }
 
   #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#ports.clock.after(ms, resolve));
+    return pause(this.#ports.clock, ms);
   }
 
   get #now(): number {

@@ -1,9 +1,9 @@
 /** A repository's secrets come from the node's file, else from a member. They are never stored. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { unreadableSecretFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
+import { waitUntil } from "@aether/system/internal/wait";
 import { isOutage, type FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import { hasSecretFile, secretsIn, withSecrets } from "../../workloads/resources/secrets.ts";
 import { deriveRepositoryKey } from "./repositories/key-file.ts";
@@ -17,7 +17,6 @@ export interface SecretSource {
 
 /** An outage is waited out, because a job resumes as soon as its agent starts, before the agent has a session. */
 const outageMs = 120_000;
-const retryMs = 1_000;
 
 export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: SecretSource, text: string): Promise<string> {
   const [reference] = referencesIn([text], tenant);
@@ -39,12 +38,8 @@ export async function fetchRepositoryKey(source: SecretSource, name: string, pas
 }
 
 /** Asks again while an answer tells of an outage. */
-export async function askMembers(ask: () => ReturnType<FetchSecrets>, signal: AbortSignal): Promise<readonly FetchedSecret[]> {
-  for (const until = performance.now() + outageMs; ; await sleep(retryMs, undefined, { signal })) {
-    const answers = await ask();
-    if (!answers.some(isOutage) || performance.now() > until) return answers;
-  }
-}
+export const askMembers = (ask: () => ReturnType<FetchSecrets>, signal: AbortSignal): Promise<readonly FetchedSecret[]> =>
+  waitUntil(ask, outageMs, { isDone: (answers) => !answers.some(isOutage), everyMs: 1_000, signal });
 
 /** `failure` begins the message of the error. */
 export function requireValue(answer: FetchedSecret | undefined, failure: string): Buffer {

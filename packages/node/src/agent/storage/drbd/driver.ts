@@ -1,7 +1,7 @@
 /** The disk driver `drbd` (docs/internals/storage.md). Snapshots are those of the logical volume below DRBD, on one node. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { resourcePrefix } from "@aether/core/internal/storage/drbd/order";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
+import { waitUntil } from "@aether/system/internal/wait";
 import { splitBrainIn, type DrbdEvent } from "../../../host/drbd.ts";
 import type { Orders } from "../../ports.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
@@ -16,7 +16,7 @@ import { readEvents, watchEvents, type DrbdHost } from "./kernel.ts";
 import { StrandedData, sweepEveryMs } from "./stranded-data.ts";
 
 /** A start that waits keeps one of the node's few places for preparations. It is tried again. */
-const promotionMs = { max: 60_000, poll: 250 };
+const promotionMsMax = 60_000;
 const releaseRetryMs = 30_000;
 
 export class DrbdDriver implements DiskDriver {
@@ -155,8 +155,8 @@ export class DrbdDriver implements DiskDriver {
       if ((holders?.primary ?? this.#node) !== this.#node) throw new Error(`the volume ${id} is on ${holders?.primary} now`);
       return device.promoteOnlyCopy(wanted).then(() => true);
     };
-    for (const until = performance.now() + promotionMs.max; performance.now() < until; await sleep(promotionMs.poll))
-      if ((await follower.exclusively(promoteIfAlone)) || follower.isOpen) return device;
+    const isPromoted = async (): Promise<boolean> => (await follower.exclusively(promoteIfAlone)) || follower.isOpen;
+    if (await waitUntil(isPromoted, promotionMsMax, { everyMs: 250 })) return device;
     const why = follower.report?.fault ?? "it waits for its other copy, or for the members to let it go on alone";
     throw new Error(`the volume ${id} is not promoted here: ${why}`);
   }

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { realpath } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { exitsWithZero, failureMessage, ifNotInstalled, runTool, tolerateIf, ToolError } from "../../workloads/runtime/tool.ts";
 import {
@@ -396,11 +397,11 @@ async function mountPoint(dataset: string): Promise<string> {
  */
 async function awaitLink(devices: string, dataset: string): Promise<string> {
   const path = `${devices}/${dataset}`;
-  for (let tries = 0; tries < 300; tries += 1) {
+  const isLinked = async (): Promise<boolean> => {
     const device = await realpath(path).catch(() => null);
-    if (device !== null && (await isDeviceOf(dataset, device))) return path;
-    await sleep(100);
-  }
+    return device !== null && (await isDeviceOf(dataset, device));
+  };
+  if (await waitUntil(isLinked, 30_000, { everyMs: 100 })) return path;
   throw new Error(`${path} did not lead to its zvol within 30 s; check that udev runs and has the rules of ZFS`);
 }
 

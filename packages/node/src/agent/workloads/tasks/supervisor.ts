@@ -10,6 +10,7 @@ import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { isStandalone } from "@aether/core/internal/workloads/spec/storage";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
+import { pause } from "@aether/system/internal/wait";
 import type { Orders, Work } from "../../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
@@ -286,7 +287,7 @@ export class Supervisor implements Work {
       this.#ports.onChange();
     } catch (error) {
       this.#ports.log.warn("volume-not-deleted", { volume: id, why: reasonOf(error) });
-      await new Promise<void>((resume) => this.#ports.clock.after(retryMs, resume));
+      await pause(this.#ports.clock, retryMs);
       this.#deletions.delete(id);
     }
     this.#wakeWaiting();

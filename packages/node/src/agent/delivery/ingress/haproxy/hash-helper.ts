@@ -1,10 +1,11 @@
 /** Runs the helper of hash-socket.ts while a route has hashed passwords. Like HAProxy, the helper outlives the agent. */
 import { chmodSync, existsSync } from "node:fs";
+import { waitUntil } from "@aether/system/internal/wait";
 import { answerMs } from "../../../helper-process/control-socket.ts";
 import { hashedCredentialsOf } from "../gates.ts";
 import { hashesFlag, spawnGuarded } from "../../../helper-process/guard.ts";
 import type { ProxyTable } from "../ports.ts";
-import { waitUntil, type ProxyFolder } from "../../../helper-process/proxy-folder.ts";
+import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { gateIdOf } from "./gate-rules.ts";
 import { hashSocketFile, hashTableFile, type GateCredentials } from "./hash-socket.ts";
 

@@ -12,10 +12,10 @@ import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
+import { waitUntil } from "@aether/system/internal/wait";
 import { runPath } from "../../../workloads/runtime/launcher.ts";
 import type { Task } from "../../../workloads/runtime/runtime.ts";
 import { runTool, toolEnvironment } from "../../../workloads/runtime/tool.ts";
@@ -205,11 +205,10 @@ async function serveImage(file: string, format: string, served: DiskExport, clea
   child.on("error", () => undefined);
   cleanups.push(() => child.kill("SIGKILL"));
   // qemu-nbd writes the file when it has opened the image, and listens.
-  for (const until = performance.now() + 120_000; !existsSync(pidFile); await sleep(10)) {
-    if (child.exitCode !== null) throw new Error(`the disk ${name} cannot be read: ${(await errors).trim().slice(-300)}`);
-    if (performance.now() > until) throw new Error(`qemu-nbd has not opened the disk ${name} in 2 minutes; check its storage`);
-  }
-  return served;
+  await waitUntil(() => existsSync(pidFile) || child.exitCode !== null, 120_000);
+  if (existsSync(pidFile)) return served;
+  if (child.exitCode !== null) throw new Error(`the disk ${name} cannot be read: ${(await errors).trim().slice(-300)}`);
+  throw new Error(`qemu-nbd has not opened the disk ${name} in 2 minutes; check its storage`);
 }
 
 const holdsOnlyFirmware = ({ order }: Job, { name }: NamedVolume): boolean =>

@@ -10,8 +10,8 @@
  * Invariant: a cursor lies between two records. So a replay can tell the log's end from damage.
  */
 import { hash } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { LogChanges, LogRange, Server } from "../engine.ts";
 import { readBytes, readText, withFile } from "../folder-files.ts";
 import { readRow, withSession, type Session } from "./psql.ts";
@@ -89,7 +89,7 @@ async function findEnd({ folder, signal }: Server, session: Session): Promise<En
   const isFlushed = async () => wal.parseLsn(await session.run("select pg_current_wal_flush_lsn();")) >= lsn;
   // Only a commit makes the server write the records of an open transaction.
   if (!(await isFlushed())) await session.run("select pg_current_xact_id();");
-  while (!(await isFlushed())) await sleep(20, undefined, { signal });
+  await waitUntil(isFlushed, Infinity, { signal });
 
   const timeline = wal.timelineOf(String(row["file"]));
   const history = await wal.readHistory(folder.onNode, timeline);

@@ -1,5 +1,6 @@
 /** The SQL of a primary that has a standby. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Server } from "../engine.ts";
 import type { Inspection } from "../standby-engine.ts";
 import { readText } from "../folder-files.ts";
@@ -147,9 +148,7 @@ export function confirm(server: Server, standbyId: string): Promise<boolean> {
     if ((await session.run("show synchronous_standby_names")) !== standbyId) return false;
     const end = await session.run("checkpoint; checkpoint; select pg_current_wal_flush_lsn()");
     const hasFlushed = `select exists (select ${senderOf(standbyId)} and sync_state = 'sync' and flush_lsn >= ${sqlText(end)})`;
-    for (const until = performance.now() + confirmMs; performance.now() < until; await sleep(50))
-      if ((await session.run(hasFlushed)) === "t") return true;
-    return false;
+    return await waitUntil(async () => (await session.run(hasFlushed)) === "t", confirmMs, { everyMs: 50 });
   });
 }
 

@@ -1,7 +1,7 @@
 /** What an instance's start does to a database's data, which may come from a standby, a snapshot, a backup or a copy of another volume. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { mustWait, type StandbyOrder } from "@aether/core/internal/storage/standby/order";
 import { standbysInView } from "@aether/core/internal/storage/standby/view-key";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Mount } from "../ports.ts";
 import { listPlaces } from "../servers.ts";
 import { isLineageOf, openVolume, partialData } from "./notes.ts";
@@ -44,8 +44,8 @@ export async function prepareStart(
     const isSameData = (engine !== undefined || isHidden) && isLineageOf((await notes.values("standby"))[0], order.standbyId);
     if (!isSameData || engine?.overridesWaiting([...template.command, ...(template.container?.args ?? [])]) === true) {
       primary?.setLink(order, isSameData ? "lost" : "needs-copy");
-      for (const until = performance.now() + releaseMsMax; findAwaited() !== undefined; await sleep(50))
-        if (performance.now() > until) throw new Error("it waits for a leader to release its standby; see: aether health");
+      if (!(await waitUntil(() => findAwaited() === undefined, releaseMsMax)))
+        throw new Error("it waits for a leader to release its standby; see: aether health");
     }
   }
   for (const place of places)

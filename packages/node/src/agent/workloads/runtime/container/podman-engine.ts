@@ -2,9 +2,9 @@
 import { hash } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
+import { waitUntil } from "@aether/system/internal/wait";
 import { confine, lackOfUnified, removeCgroup, setCpuWeight, type Confinement, type Limits } from "../cgroups.ts";
 import { workingFolderOptions } from "./working-folder.ts";
 import { lastLogLines, type Launcher } from "../launcher.ts";
@@ -175,14 +175,12 @@ export class PodmanEngine implements Engine {
     this.#launcher.runFolder(task);
     await rm(pidFile(task), { force: true });
     await this.#launcher.start(task, { command, environment: toolEnvironment(), cwd: task.folder, limits: null }, prepareCgroups);
-    const began = performance.now();
-    const waitedMs = () => performance.now() - began;
-    while (this.pidOf(task) === null && this.#launcher.locate(task).pid !== undefined && waitedMs() < startMsMax)
-      await sleep(Math.min(200, 20 + waitedMs() / 10));
+    const isOver = (): boolean => this.pidOf(task) !== null || this.#launcher.locate(task).pid === undefined;
+    const isInTime = await waitUntil(isOver, startMsMax, { everyMs: 20 });
     if (this.pidOf(task) !== null) return;
     await this.#launcher.stop(task, null, 1_000);
     this.#networks.forget();
-    const why = waitedMs() < startMsMax ? withoutContainerId(lastLogLines(task)) : "it took too long";
+    const why = isInTime ? withoutContainerId(lastLogLines(task)) : "it took too long";
     throw new Error(`podman cannot start a container: ${why}`);
   }
 

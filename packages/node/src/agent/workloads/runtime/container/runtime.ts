@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
-import { setTimeout as sleep } from "node:timers/promises";
+import { waitUntil } from "@aether/system/internal/wait";
 import { writeInPlace } from "../../../delivery/dns/mounted-file.ts";
 import { execute } from "../execution.ts";
 import { isInitShell } from "../init.ts";
@@ -119,9 +119,8 @@ export class ContainerRuntime implements Runtime {
    * lost lease would take its result. So this waits for the engine.
    */
   async observe(task: Task): Promise<Observation> {
-    const giveUpAt = performance.now() + cleanupMsMax;
     const cleansUp = (): boolean => this.#launcher.runs(task) && this.#engine.hasEnded(task);
-    while (task.type === "job" && cleansUp() && performance.now() < giveUpAt) await sleep(50);
+    if (task.type === "job") await waitUntil(() => !cleansUp(), cleanupMsMax);
     return this.#observe(task);
   }
 
