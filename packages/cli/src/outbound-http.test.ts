@@ -8,7 +8,7 @@ import { createServer as createHttpsServer } from "node:https";
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { getCACertificates, setDefaultCACertificates } from "node:tls";
+import { getCACertificates, setDefaultCACertificates, type TLSSocket } from "node:tls";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { makeHttpTransport } from "@aether/cloud/internal/http/http-transport";
 import { exchange } from "@aether/cloud/internal/http/outbound";
@@ -165,6 +165,13 @@ describe.skipIf(!canRun)("behind a proxy", { timeout: 30_000 }, () => {
 
   it("a server's certificate is checked all the same", async () => {
     await expect(exchange(url(), limits)).rejects.toMatchObject({ code: "DEPTH_ZERO_SELF_SIGNED_CERT" });
+  });
+
+  it("a caller's own check of the server comes before the request", async () => {
+    const verifyServer = (socket: TLSSocket) => `not ${socket.getPeerX509Certificate()?.subject}`;
+    await expect(exchange(url(), { ...limits, verifyServer })).rejects.toThrow("not CN=service");
+    expect(seen).toEqual([]);
+    expect(await exchange(url(), { ...limits, verifyServer: () => null })).toMatchObject({ status: 400 });
   });
 
   it("a proxy that refuses is named, without its password", async () => {

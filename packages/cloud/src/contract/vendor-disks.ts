@@ -112,8 +112,7 @@ export function vendorDisks<Disk extends VendorDisk>({ clock, times }: DiskParts
 function oneAtATime() {
   const turns = new Map<InstanceId, Semaphore>();
   return <A>(machine: InstanceId, change: (signal: AbortSignal) => Promise<A>): Effect<A, CloudError> => {
-    const turn = turns.get(machine) ?? makeSemaphore(1);
-    turns.set(machine, turn);
+    const turn = turns.getOrInsertComputed(machine, () => makeSemaphore(1));
     return turn.withPermits(1)(asEffect(change));
   };
 }

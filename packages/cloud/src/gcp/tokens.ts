@@ -247,7 +247,7 @@ async function subjectToken(parts: TokenParts, source: SubjectSource, signal: Ab
     if (text === null) throw wrong(`${source.path} is not there`);
     return fieldIn(text, source.field, wrong);
   }
-  const url = URL.canParse(source.url) ? new URL(source.url) : null;
+  const url = URL.parse(source.url);
   if (url === null || (url.protocol !== "https:" && !isLoopback(url) && !isMetadataHost(url))) {
     throw wrong("the URL of the workload's token is neither https: nor on this computer");
   }

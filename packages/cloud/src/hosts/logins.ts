@@ -113,8 +113,7 @@ export class Logins {
       throw fault({ _tag: "Unsupported", capability: "compute", op: opOf(host), message: 'its login is "none"' });
     // Whoever has given the login has withdrawn it.
     if (this.#isClosed && this.#given !== null) throw fault({ _tag: "Invalid", op: opOf(host), message: "the login has ended" });
-    const session = this.#sessions.get(login) ?? this.#open(host, login);
-    this.#sessions.set(login, session);
+    const session = this.#sessions.getOrInsertComputed(login, () => this.#open(host, login));
     return this.#startIn(await session, script);
   }
 

@@ -71,7 +71,11 @@ export async function open(address: URL | string, request: OutboundRequest): Pro
       origin: url.origin,
       path: url.pathname + url.search,
       method,
-      headers: { ...loginOf(url), ...(isBytes && { "content-length": String(body.length) }), ...request.headers },
+      headers: {
+        ...loginOf(url, request.headers),
+        ...(isBytes && { "content-length": String(body.length) }),
+        ...request.headers,
+      },
       body: isBytes ? inPieces(body) : (body ?? null),
       signal: AbortSignal.any([request.signal, deadline].filter((signal) => signal !== undefined)),
       headersTimeout: silenceMs ?? 0,
@@ -135,8 +139,9 @@ function reword(error: NodeJS.ErrnoException, { silenceMs, bytesMax }: OutboundR
 }
 
 /** A webhook's address may hold a login, which undici would drop. */
-function loginOf({ username, password }: URL): Headers {
-  if (username === "" && password === "") return {};
+function loginOf({ username, password }: URL, headers: Headers = {}): Headers {
+  const hasOwn = Object.keys(headers).some((name) => name.toLowerCase() === "authorization");
+  if (hasOwn || (username === "" && password === "")) return {};
   return { authorization: `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString("base64")}` };
 }
 

@@ -76,9 +76,7 @@ export async function* readTar(
   }
   const take = async (bytes: number): Promise<Buffer> => {
     if (bytes > extensionBytesMax) throw new BadArchive("an entry that is no file is too large");
-    const pieces: Buffer[] = [];
-    for await (const piece of upTo(offset + bytes)) pieces.push(piece);
-    return Buffer.concat(pieces);
+    return Buffer.concat(await Array.fromAsync(upTo(offset + bytes)));
   };
   let extension: Partial<TarEntry> = {};
   for (let header = await take(block); header.some(Boolean); header = await take(block)) {

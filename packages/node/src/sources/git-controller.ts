@@ -26,8 +26,7 @@ export function gitControllers(ports: GitControllerPorts, followers: Map<string,
           for (const name of own.keys()) if (context.world.get(gitSources, name) === undefined) await stop(name);
           if (!context.isActive()) return [];
           for (const source of context.world.all(gitSources)) {
-            const follower = own.get(source.id) ?? new Follower(source.id, ports, context);
-            own.set(source.id, follower);
+            const follower = own.getOrInsertComputed(source.id, () => new Follower(source.id, ports, context));
             followers.set(source.id, follower);
             follower.pass(source, now);
           }

@@ -80,8 +80,7 @@ export class GitService {
   async sync(name: string, given: string | undefined, mayForward = true): Promise<Sync | Rejection> {
     const follower = this.#followers.get(name);
     if (follower === undefined) return mayForward ? this.#forward(routes.sync, name, 2 * waitMs, { round: given }) : noLeader;
-    const id = this.#ids.get(follower) ?? randomUUID();
-    this.#ids.set(follower, id);
+    const id = this.#ids.getOrInsertComputed(follower, () => randomUUID());
     if (given?.startsWith(`${id}.`) !== true) return { round: `${id}.${follower.ask()}`, done: false };
     const isDone = (): boolean => follower.hasEnded(Number(given.slice(id.length + 1)));
     await waitUntil(isDone, waitMs);

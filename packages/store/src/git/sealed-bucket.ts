@@ -45,10 +45,8 @@ export class SealedBucket {
     this.#signal = signal;
   }
 
-  async list(prefix: string): Promise<readonly ListedObject[]> {
-    const objects: ListedObject[] = [];
-    for await (const object of this.#classified(this.#bucket.list(prefix))) objects.push(object);
-    return objects;
+  list(prefix: string): Promise<readonly ListedObject[]> {
+    return Array.fromAsync(this.#classified(this.#bucket.list(prefix)));
   }
 
   async encrypt(content: Content, plain: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {

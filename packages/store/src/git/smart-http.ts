@@ -31,7 +31,7 @@ const reasonBytes = 2_000;
 
 /** Throws {@link Refused} for a URL that must not be used. The message shows no part of it that may be secret. */
 export function remoteUrl(text: string): URL {
-  const url = URL.canParse(text) ? new URL(text) : null;
+  const url = URL.parse(text);
   if (url === null) throw new Refused("the remote is no URL");
   if (url.username !== "" || url.password !== "")
     throw new Refused("the remote's URL has credentials in it: they are shown wherever it is; give them by themselves");
@@ -71,7 +71,7 @@ export async function askForRefs(
  * along.
  */
 function redirected(url: URL, asked: URL, location: string): URL {
-  const target = URL.canParse(location, asked.href) ? new URL(location, asked) : null;
+  const target = URL.parse(location, asked.href);
   if (target?.origin !== url.origin)
     throw new Refused(`${shown(url)} points to another place, where these credentials do not belong`);
   if (!target.pathname.endsWith("/info/refs")) throw new Refused(`${shown(url)} points to what is no git repository`);

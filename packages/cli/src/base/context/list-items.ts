@@ -77,8 +77,7 @@ export async function* listItems<T>(
 
 /** The whole list, with the index of its oldest part. */
 export async function allItems<T>(api: Api, route: ListRoute<T>, query: ListQuery = {}): Promise<ListBatch<T>> {
-  const batches: ListBatch<T>[] = [];
-  for await (const batch of listItems(api, route, query)) batches.push(batch);
+  const batches = await Array.fromAsync(listItems(api, route, query));
   return {
     index: batches.reduce((low, { index }) => Math.min(low, index), Infinity),
     items: batches.flatMap(({ items }) => items),

@@ -77,8 +77,7 @@ async function askCluster(
   const found = new Map<NameSlot, Map<string, readonly NameMatch[]>>();
   for (const value of values)
     for (const slot of value.slots) {
-      const matches = found.get(slot) ?? new Map<string, readonly NameMatch[]>();
-      found.set(slot, matches);
+      const matches = found.getOrInsertComputed(slot, () => new Map<string, readonly NameMatch[]>());
       for (const kind of slot.kinds) {
         const open = wordsIn(value, slot).filter((word) => (matches.get(word) ?? []).length === 0);
         for (const [word, ofWord] of await lookUpNames(reads, kind, open, options)) matches.set(word, ofWord);

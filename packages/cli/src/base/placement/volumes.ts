@@ -40,8 +40,7 @@ export function watchDeletion(): (volume: Pick<VolumeShown, "id" | "fullName" | 
   const firstSeenAt = new Map<string, number>();
   return ({ id, fullName = id, fault }) => {
     if (fault === undefined) return void firstSeenAt.delete(id);
-    const seenAt = firstSeenAt.get(id) ?? performance.now();
-    firstSeenAt.set(id, seenAt);
+    const seenAt = firstSeenAt.getOrInsertComputed(id, () => performance.now());
     if (performance.now() - seenAt < lastingFaultMs) return;
     const hint = `the order stands, and the node keeps trying; see: aether volume show ${fullName}`;
     throw new Failure(exit.failed, `volume ${fullName} is not deleted: ${fault}`, hint);

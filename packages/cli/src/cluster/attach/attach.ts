@@ -3,7 +3,7 @@
  * Nothing here is replaced before a member has accepted the new certificate.
  */
 import { randomBytes } from "node:crypto";
-import { cp, mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdtempDisposable, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
@@ -36,13 +36,9 @@ export const run: Run = async (call, shell) => {
   const access = await findAccess(call, shell);
   const { cluster } = access;
   const folder = clusterFolder(shell.home, cluster.name);
-  const trialFolder = await mkdtemp(join(tmpdir(), "aether-attach-"));
-  try {
-    await issuePeople(await openAuthority(trialFolder, cluster.id, cluster.name, access.secret), name);
-    await withClusterLock(folder, "cluster attach", () => attach({ shell, folder, access, name, trialFolder }));
-  } finally {
-    await rm(trialFolder, { recursive: true, force: true });
-  }
+  await using trialFolder = await mkdtempDisposable(join(tmpdir(), "aether-attach-"));
+  await issuePeople(await openAuthority(trialFolder.path, cluster.id, cluster.name, access.secret), name);
+  await withClusterLock(folder, "cluster attach", () => attach({ shell, folder, access, name, trialFolder: trialFolder.path }));
   const { owesAudit } = await readPosition(folder);
   if (owesAudit) shell.err(`note: the audit records ${name} with the next command that manages machines while a quorum holds\n`);
   const words = `this computer manages ${cluster.name} now, as ${name}\nnext: aether cluster status · aether cluster export`;

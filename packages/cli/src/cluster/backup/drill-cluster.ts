@@ -8,7 +8,6 @@ import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chooseForNewCluster } from "@aether/core/internal/cluster/backup-format/node-things";
-import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { isDeletedVolume } from "@aether/core/internal/storage/volume/restore";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
@@ -256,8 +255,7 @@ async function prefetchCommit(api: Api, commit: string, timeoutMs: number): Prom
 /** The desired state of a commit, by noun and id. What is bound to one cluster, such as its nodes, is left out. */
 async function readDesiredState(reader: BackupReader, commit: string): Promise<ReadonlyMap<string, string>> {
   return reading(async () => {
-    const things: WantedThing[] = [];
-    for await (const thing of reader.things(commit)) things.push(thing);
+    const things = await Array.fromAsync(reader.things(commit));
     const wanted = new Map<string, string>();
     for (const thing of chooseForNewCluster(registry, things)) {
       if (thing.noun === entrances.name && (thing.wanted as { readonly closing: boolean }).closing) continue;

@@ -100,8 +100,7 @@ export async function drillVolumes(
   const restore = async () => ({ restored: await restoreLostVolumes(session), checks: await readDatabaseChecks(connection.api) });
   const { restored, checks } = await restore().finally(() => connection.close());
 
-  const things: WantedThing[] = [];
-  for await (const thing of backup.reader.things(backup.commit)) things.push(thing);
+  const things = await Array.fromAsync(backup.reader.things(backup.commit));
   const expected = new Set([
     ...listCoveredVolumes(things, configuration).map(({ id }) => id),
     ...restored.volumes.flatMap(({ volume, source }) => (source.kind === "backup" ? volume : [])),

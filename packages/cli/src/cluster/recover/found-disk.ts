@@ -1,5 +1,5 @@
 /** For `aether cluster recover`: finds the data folder to recover from, its cluster, and what this computer knows of that cluster. */
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { mkdtempDisposable, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { parseMemberSettings } from "@aether/core/internal/config/member-settings";
 import { inspectFolder, isEnvironment } from "@aether/store/internal/log/folder";
@@ -151,23 +151,19 @@ async function findUnknown(source: string, shell: Shell, node: string): Promise<
 /** What a folder holds, found out on a copy that is thrown away. */
 async function inspectCopy(source: string, home: string): Promise<FolderReport> {
   await makeFolder(home, 0o700);
-  const scratch = await mkdtemp(join(home, ".look-"));
-  try {
-    const now = Date.now();
-    const request = {
-      source,
-      target: scratch,
-      clusterId: "0".repeat(32),
-      address: null,
-      actor: { name: "operator", role: "operator" },
-      now,
-    } as const;
-    const inspected = await recoverable(request);
-    await inspected.discard();
-    return inspected.report;
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  await using scratch = await mkdtempDisposable(join(home, ".look-"));
+  const now = Date.now();
+  const request = {
+    source,
+    target: scratch.path,
+    clusterId: "0".repeat(32),
+    address: null,
+    actor: { name: "operator", role: "operator" },
+    now,
+  } as const;
+  const inspected = await recoverable(request);
+  await inspected.discard();
+  return inspected.report;
 }
 
 /**

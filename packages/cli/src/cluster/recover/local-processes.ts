@@ -24,8 +24,7 @@ export function localProcesses(cluster: string, folder: ClusterFolder): ProcessO
   // Each folder is probed once: two concurrent probes would mistake each other for the daemon.
   const probes = new Map<string, Promise<string | null>>();
   return (name) => {
-    const begun = probes.get(name) ?? probe(name);
-    probes.set(name, begun);
+    const begun = probes.getOrInsertComputed(name, () => probe(name));
     return begun;
   };
 }

@@ -1,5 +1,5 @@
 /** From a recovery file to the backup that it opens. A rebuild and a drill both begin here. */
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { clusters, type ClusterRow } from "@aether/core/internal/cluster/cluster/state";
@@ -63,17 +63,13 @@ export const remoteOf = (recovery: Recovery): KnownRemote => ({
 });
 
 export async function fetchBackedUpCluster(recovery: Recovery, place: BackupPlace, shell: Shell): Promise<BackedUpCluster> {
-  const scratch = await mkdtemp(join(tmpdir(), "aether-recovery-"));
-  try {
-    shell.err(`reading ${place.repository}\n`);
-    const access = await accessTo(place, shell, remoteOf(recovery));
-    return await readBackedUpCluster(
-      recovery,
-      await openPlace(place, { access, copyTo: join(scratch, "backup.git"), inform: () => undefined }),
-    );
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  await using scratch = await mkdtempDisposable(join(tmpdir(), "aether-recovery-"));
+  shell.err(`reading ${place.repository}\n`);
+  const access = await accessTo(place, shell, remoteOf(recovery));
+  return await readBackedUpCluster(
+    recovery,
+    await openPlace(place, { access, copyTo: join(scratch.path, "backup.git"), inform: () => undefined }),
+  );
 }
 
 /** The names of volumes follow from these. */

@@ -1,7 +1,7 @@
 /** Turns a command's argument (a bundle, a system's file, an artifact, a host deployment or a profile) into the subject that gets signed. */
 import { hash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { mkdtemp, rm, stat } from "node:fs/promises";
+import { mkdtempDisposable, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -137,15 +137,13 @@ function requireSystem(what: string, head: Buffer): Uint8Array | null {
 }
 
 async function bundleSubject(file: string, bytes: number): Promise<Subject> {
-  const folder = await mkdtemp(join(tmpdir(), "aether-sign-"));
+  await using folder = await mkdtempDisposable(join(tmpdir(), "aether-sign-"));
   try {
     if (bytes > bundleBytesMax) throw new Error(`it has more than ${bundleBytesMax >> 20} MiB`);
-    return await readReleaseSubject(folder, (await unpack(createReadStream(file), folder)).id);
+    return await readReleaseSubject(folder.path, (await unpack(createReadStream(file), folder.path)).id);
   } catch (error) {
     const message = `${file} is no bundle of Aether: ${errorText(error)}`;
     throw new Failure(exit.rejected, message, "the version that you want makes one with: aether cloud bundle FILE");
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }
 

@@ -19,8 +19,7 @@ export const unreadImages = (blueprint: Blueprint, fault: string): ServiceImages
 export async function readImages(blueprint: Blueprint, shell: Shell, cluster?: AskingCluster): Promise<ServiceImages> {
   const readings = new Map<string, Promise<ServiceImage>>();
   const readOnce = (source: string, read: () => Promise<ImageSettings>): Promise<ServiceImage> => {
-    const reading = readings.get(source) ?? read().then((settings) => ({ settings }), asFault);
-    readings.set(source, reading);
+    const reading = readings.getOrInsertComputed(source, () => read().then((settings) => ({ settings }), asFault));
     return reading;
   };
   const readImage = async ({ file, sources }: ParsedWorkload): Promise<ServiceImage> => {

@@ -15,8 +15,7 @@ export async function lockFlakes(objects: FleetSpec, shell: Pick<Shell, "err">):
   for (const [name, deployment] of Object.entries(deployments)) {
     const { system } = deployment;
     if (system.driver !== "nixos" || system.flake === undefined || isFlakeLocked(system.flake)) continue;
-    const lock = locks.get(system.flake) ?? lockFlake(system.flake);
-    locks.set(system.flake, lock);
+    const lock = locks.getOrInsertComputed(system.flake, () => lockFlake(system.flake));
     try {
       deployments[name] = { ...deployment, system: { ...system, flake: await lock } };
     } catch (error) {

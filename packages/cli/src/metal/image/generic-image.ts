@@ -1,6 +1,6 @@
 /** Writes the generic image, the boot medium with the installer. */
 import { existsSync, readFileSync } from "node:fs";
-import { chmod, mkdtemp, readFile, rename, rm, stat, truncate, writeFile } from "node:fs/promises";
+import { chmod, mkdtempDisposable, readFile, rename, stat, truncate, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -73,16 +73,12 @@ export async function writeImage(
   const archives = await Promise.all([await baseInitramfs(parts), ...more].map((path) => readFile(path)));
   const initramfs = Buffer.concat([...archives, own]);
   const uki = makeUki({ stub: tools.efiStub, kernel: kernel.image, commandLine, initramfs });
-  const temporary = await mkdtemp(join(dirname(file), ".aether-image-"));
-  try {
-    await writeFile(join(temporary, "efi"), uki);
-    if (format === "iso") await makeMedium(temporary, uki.length);
-    await chmod(join(temporary, format), 0o600);
-    await rename(join(temporary, format), file);
-    return (await stat(file)).size;
-  } finally {
-    await rm(temporary, { recursive: true, force: true });
-  }
+  await using temporary = await mkdtempDisposable(join(dirname(file), ".aether-image-"));
+  await writeFile(join(temporary.path, "efi"), uki);
+  if (format === "iso") await makeMedium(temporary.path, uki.length);
+  await chmod(join(temporary.path, format), 0o600);
+  await rename(join(temporary.path, format), file);
+  return (await stat(file)).size;
 }
 
 function besideDaemon({ aether }: Parts, name: string): Buffer {

@@ -1,6 +1,6 @@
 /** Debian's kernels, and which of their drivers an image gets. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, rm } from "node:fs/promises";
+import { copyFile, mkdir, mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, relative } from "node:path";
 import { listTree } from "@aether/system/internal/list-tree";
@@ -143,14 +143,10 @@ export class Kernel {
 
   /** What {@link install} would copy, as entries of an initramfs. */
   async entries(set: DriverSet): Promise<Entries> {
-    const root = await mkdtemp(join(tmpdir(), "aether-modules-"));
-    try {
-      await this.install(set, root);
-      const paths = await filesBelow(root, "lib");
-      return Object.fromEntries(paths.map((path) => [path, { bytes: readFileSync(join(root, path)) }]));
-    } finally {
-      await rm(root, { recursive: true });
-    }
+    await using root = await mkdtempDisposable(join(tmpdir(), "aether-modules-"));
+    await this.install(set, root.path);
+    const paths = await filesBelow(root.path, "lib");
+    return Object.fromEntries(paths.map((path) => [path, { bytes: readFileSync(join(root.path, path)) }]));
   }
 }
 

@@ -22,8 +22,7 @@ const runs = new Map<string, Promise<void>>();
 /** A message that has been run here is not run again. Rejects with a sentence for people. */
 export function runAlertCommand(home: string, order: Order, signal?: AbortSignal): Promise<void> {
   const { key } = order.message;
-  const run = runs.get(key) ?? runOnce(join(home, "alert-commands"), order, signal);
-  runs.set(key, run);
+  const run = runs.getOrInsertComputed(key, () => runOnce(join(home, "alert-commands"), order, signal));
   run.catch(() => runs.get(key) === run && runs.delete(key));
   for (const old of [...runs.keys()].slice(0, -keysKept)) runs.delete(old);
   return run;

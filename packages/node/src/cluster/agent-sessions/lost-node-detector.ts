@@ -124,8 +124,7 @@ class Term {
   /** Records the heartbeats that a relay reports. `withheld` in the answer lists the agents that get no lease. */
   renew({ relay: relayName, names }: Heard): Confirmation {
     const now = this.#ports.timers.now();
-    const relay = this.#relays.get(relayName) ?? { at: now, agents: 0 };
-    this.#relays.set(relayName, relay);
+    const relay = this.#relays.getOrInsertComputed(relayName, () => ({ at: now, agents: 0 }));
     // Estimates the relay's agents: each report holds about a fifth of them, since they beat five times less often than it reports.
     relay.agents = Math.max(0.9 * relay.agents, (names.length * beatMs) / relayMs);
     relay.at = now;

@@ -179,8 +179,7 @@ function rejectAmbiguousTime(time: number, { from, to, aheadMs }: Stretch): Reje
 async function ofCommit(d: BackupDeps, reader: BackupReader, name: string): Promise<Found> {
   const commit = await commitNamed(d, reader, name);
   const { index, at } = await reader.manifest(commit);
-  const things: WantedThing[] = [];
-  for await (const thing of reader.things(commit)) things.push(thing);
+  const things = await Array.fromAsync(reader.things(commit));
   return { source: { commit, index, at }, things };
 }
 

@@ -1,6 +1,5 @@
 /** An HTTPS server for a machine that has no cluster's certificate to ask for. Anybody may connect, so everything has a limit. */
 import { constants } from "node:crypto";
-import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import type { OwnKey } from "../../base/pki/self-signed.ts";

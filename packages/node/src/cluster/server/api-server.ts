@@ -66,8 +66,7 @@ export async function openApiServer(
       if (handler === undefined) throw new Error(`${call.route.path} has no handler`);
       const fault = bodyFault(req, handler.route.bodyBytesMax ?? bodyBytesMax);
       if (fault !== null) return refuseBody(req, res, fault);
-      const opening = listeners.get(call.route) ?? openRoute(groups, handler, index, scope);
-      listeners.set(call.route, opening);
+      const opening = listeners.getOrInsertComputed(call.route, () => openRoute(groups, handler, index, scope));
       const listener = await opening;
       // A caller that has gone meanwhile is not served: HttpApi would miss the end of its connection.
       if (!res.destroyed) listener({ req, res, call });

@@ -49,8 +49,13 @@ export const feedController = (ports: FeedPorts): NodeController => ({
         const hasChanges = wakeup.sweep || (known.size > 0 && changedIds(wakeup, endpoints.name).length > 0);
         for (const [name, { order }] of known) if (world.get(feeds, name)?.row.order !== order) known.delete(name);
         for (const { id, row } of world.all(feeds)) {
-          const progress = known.get(id) ?? { order: row.order, sink: undefined, openAt: 0, failures: 0, isBehind: true };
-          known.set(id, progress);
+          const progress = known.getOrInsertComputed(id, () => ({
+            order: row.order,
+            sink: undefined,
+            openAt: 0,
+            failures: 0,
+            isBehind: true,
+          }));
           progress.isBehind ||= hasChanges;
           const leftMs = progress.openAt - ports.timers.now();
           if (running.has(id)) continue;

@@ -24,8 +24,7 @@ export class HistoryStore {
 
   /** `key` is a {@link historyKey}. A damaged file counts as none. */
   open(key: string): Promise<History> {
-    const history = this.#open.get(key) ?? this.#read(key);
-    this.#open.set(key, history);
+    const history = this.#open.getOrInsertComputed(key, () => this.#read(key));
     return history;
   }
 

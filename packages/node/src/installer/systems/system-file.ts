@@ -26,9 +26,7 @@ export class ByteReader {
   }
 
   async read(bytes: number): Promise<Buffer> {
-    const chunks = [];
-    for await (const chunk of this.take(bytes)) chunks.push(chunk);
-    return Buffer.concat(chunks);
+    return Buffer.concat(await Array.fromAsync(this.take(bytes)));
   }
 
   /** Like `read`, but does not consume the bytes. */

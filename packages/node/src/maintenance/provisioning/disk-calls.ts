@@ -145,8 +145,7 @@ export class DiskCalls {
     const { compute, now } = this.#parts;
     const witness = await ask(compute.get(machine as InstanceId), signal);
     if (!witness.ok) return false;
-    const since = this.#absentSince.get(id) ?? now();
-    this.#absentSince.set(id, since);
+    const since = this.#absentSince.getOrInsertComputed(id, () => now());
     return now() - since >= absentMs;
   }
 }

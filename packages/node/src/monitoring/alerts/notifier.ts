@@ -19,8 +19,7 @@ export const notifierController = (ports: CourierPorts): NodeController => ({
         const changed =
           world.count(receivers) === 0 ? [] : changedIds(wakeup, alerts.name).flatMap((id) => world.get(alerts, id) ?? []);
         for (const { id, row } of [...world.all(receivers)].toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
-          const courier = couriers.get(id) ?? new Courier(id, ports, context, abort.signal);
-          couriers.set(id, courier);
+          const courier = couriers.getOrInsertComputed(id, () => new Courier(id, ports, context, abort.signal));
           courier.pass(row, wakeup.sweep ? null : changed, now);
         }
         return [];

@@ -49,8 +49,7 @@ export const auditShipper = (parts: ShipperParts): NodeController => ({
           shipments.delete(name);
         }
         return [...context.world.all(auditSinks)].flatMap(({ id, row }) => {
-          const shipment = shipments.get(id) ?? new Shipment(parts, context, id, row, stopped.signal);
-          shipments.set(id, shipment);
+          const shipment = shipments.getOrInsertComputed(id, () => new Shipment(parts, context, id, row, stopped.signal));
           return shipment.pass(row);
         });
       },

@@ -77,9 +77,7 @@ export class CommitTree {
 
   /** The caller limits the size. */
   async read(entry: TreeEntry): Promise<Buffer> {
-    const chunks: Buffer[] = [];
-    for await (const chunk of this.#stream(entry)) chunks.push(chunk);
-    return Buffer.concat(chunks);
+    return Buffer.concat(await Array.fromAsync(this.#stream(entry)));
   }
 
   /** Writes a file, or a folder with all below it, to the new path `to`. */

@@ -5,7 +5,7 @@
  * written, which is in memory, and its event loop gets a turn after `namesPerTurn` names and after each MiB.
  */
 import { closeSync, createReadStream, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from "node:fs";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -67,14 +67,10 @@ export async function packFolder<T>(folder: string, use: UsePacked<T>, options: 
   await addEntries({ folder: top, only, guard: new EntryGuard(), entries, visitedNames: 0 }, "", [rules]).catch(refuse);
   if (!entries.some(({ type }) => type === "file"))
     throw new InputFault(`cannot pack ${shown}: it has no files`, `check the step that fills it, and its ${ignoreFile}`);
-  const scratch = await mkdtemp(join(within, "aether-pack-"));
-  try {
-    const file = join(scratch, basename(resolve(folder)) + packedFolderEnding);
-    await writeFile(file, inParts(tarPieces(top, entries))).catch(refuse);
-    return await use(file, entries);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  await using scratch = await mkdtempDisposable(join(within, "aether-pack-"));
+  const file = join(scratch.path, basename(resolve(folder)) + packedFolderEnding);
+  await writeFile(file, inParts(tarPieces(top, entries))).catch(refuse);
+  return await use(file, entries);
 }
 
 /** Walks a folder in sorted order. `above` holds the ignore rules, nearest first; as in git, the nearest that matches a path decides. */

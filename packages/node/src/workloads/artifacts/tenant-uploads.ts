@@ -28,8 +28,7 @@ export class TenantUploads {
 
   /** Call it before each part is stored. It reserves the artifact's whole size, or refuses. */
   async admit(world: World, tenant: string, digest: string, bytes: number): Promise<Rejection | null> {
-    const uploads = this.#uploads.get(tenant) ?? new Map<string, Upload>();
-    this.#uploads.set(tenant, uploads);
+    const uploads = this.#uploads.getOrInsertComputed(tenant, () => new Map<string, Upload>());
     let refusal = findRefusal(world, tenant, uploads, digest, bytes);
     if (refusal !== null) {
       await this.#dropIdle(world, uploads, digest);

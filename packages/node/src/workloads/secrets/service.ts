@@ -76,8 +76,7 @@ export class MemberSecrets {
     const keyring = once(this.keyring);
     const read = new Map<string, Promise<Buffer>>();
     const fetch = async ({ field, ...whole }: SecretReference): Promise<FetchedSecret> => {
-      const bytes = read.get(referenceText(whole)) ?? this.#readForAgent(whole, keyring);
-      read.set(referenceText(whole), bytes);
+      const bytes = read.getOrInsertComputed(referenceText(whole), () => this.#readForAgent(whole, keyring));
       const value = field === undefined ? await bytes : Buffer.from(extractSecretText({ ...whole, field }, await bytes));
       return { value: value.toString("base64") };
     };

@@ -83,8 +83,7 @@ class VersionCheck implements Reconciler {
   #enter(path: string): void {
     const name = storeFor(this.#context.world, path)?.id;
     if (name === undefined) return this.#forget(path);
-    const queue = this.#queues.get(name) ?? { fresh: new Set(), read: new Map(), resumeAt: 0 };
-    this.#queues.set(name, queue);
+    const queue = this.#queues.getOrInsertComputed(name, () => ({ fresh: new Set(), read: new Map(), resumeAt: 0 }));
     if (!queue.read.has(path)) queue.fresh.add(path);
   }
 

@@ -1,5 +1,5 @@
 /** What a restore takes out of a machine's backup before it is requested: the definition, and the artifacts that the cluster lacks. */
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtempDisposable, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import * as Schema from "effect/Schema";
@@ -57,16 +57,12 @@ async function withFile<T>(
   name: string,
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), "aether-restore-"));
-  const file = join(folder, /^\.*$/.test(basename(name)) ? "file" : basename(name));
-  try {
-    await unpack(readBackup(session, choice, { action: "download", path }), file, {
-      files: 0,
-      bytes: 0,
-      skipped: [],
-    });
-    return await use(file);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), "aether-restore-"));
+  const file = join(folder.path, /^\.*$/.test(basename(name)) ? "file" : basename(name));
+  await unpack(readBackup(session, choice, { action: "download", path }), file, {
+    files: 0,
+    bytes: 0,
+    skipped: [],
+  });
+  return await use(file);
 }

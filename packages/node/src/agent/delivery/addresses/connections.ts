@@ -120,8 +120,7 @@ async function readTables(task: Task, { cgroups }: Processes) {
     pids.set(await readNamespace(pid), pid);
   pids.delete("");
   const tables = Array.from(pids.values(), async (pid) => {
-    const read = reads.get(pid) ?? readSockets(pid).finally(() => reads.delete(pid));
-    reads.set(pid, read);
+    const read = reads.getOrInsertComputed(pid, () => readSockets(pid).finally(() => reads.delete(pid)));
     return { isOfNode: pid === process.pid, sockets: await read };
   });
   return Promise.all(tables);

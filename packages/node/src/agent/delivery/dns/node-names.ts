@@ -263,8 +263,7 @@ export class NodeNames {
     );
     const awaited = absent ?? template.uses?.find((service) => directory.addressOf(service, tenant) === undefined);
     if (awaited === undefined) return undefined;
-    const since = this.#waitingSince.get(id) ?? this.#options.clock.now();
-    this.#waitingSince.set(id, since);
+    const since = this.#waitingSince.getOrInsertComputed(id, () => this.#options.clock.now());
     // A missing address is worth the long wait only to a workload that has it in its command or variables.
     const usualMs = absent !== undefined || template.references ? waitMsMax.instance : waitMsMax.address;
     // Only a first start waits long. What has served before must come back soon after a crash, whatever it depends on.

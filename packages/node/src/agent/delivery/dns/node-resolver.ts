@@ -286,8 +286,7 @@ export class NodeResolver {
       this.#options.log.info("resolver-listening", { address: addressText(listener) });
       return listener;
     };
-    const listening = this.#listeners.get(host) ?? open();
-    this.#listeners.set(host, listening);
+    const listening = this.#listeners.getOrInsertComputed(host, () => open());
     listening.catch(() => this.#listeners.delete(host));
     return listening;
   }

@@ -212,16 +212,16 @@ export class PrivateNames {
     const { directory } = this.#options;
     const common = directory.zone();
     if (directory.hasApplicationPeers) return common;
-    const zone = this.#privateZones.get(common) ?? directory.buildPrivateZone();
-    this.#privateZones.set(common, zone);
+    const zone = this.#privateZones.getOrInsertComputed(common, () => directory.buildPrivateZone());
     return zone;
   }
 
   /** By "SERVICE SLOT". While the cluster only counts, names give the nodes' ports, and an instance has none before it is ready. */
   #placed(): ReadonlyMap<string, Endpoint> {
     const view = this.#options.view();
-    const placed = this.#placedByView.get(view) ?? (this.#paths().isEnforcing ? indexPlaced(view) : new Map());
-    this.#placedByView.set(view, placed);
+    const placed = this.#placedByView.getOrInsertComputed(view, () =>
+      this.#paths().isEnforcing ? indexPlaced(view) : new Map(),
+    );
     return placed;
   }
 }

@@ -60,8 +60,7 @@ export class PasswordCache {
         wanted.set(path, Math.max(wanted.get(path) ?? 0, routing.passwordRevisions?.[path] ?? 0));
     for (const path of this.#byPath.keys()) if (!wanted.has(path)) this.#byPath.delete(path);
     for (const [path, revision] of wanted) {
-      const cached = this.#byPath.get(path) ?? this.#fromCopy(path, revision);
-      this.#byPath.set(path, cached);
+      const cached = this.#byPath.getOrInsertComputed(path, () => this.#fromCopy(path, revision));
       if (cached.revision !== revision) Object.assign(cached, { revision, nextAt: 0 });
       if (!cached.isFetching && cached.nextAt <= this.#ports.clock.now() && this.#fetches < fetchesMax)
         void this.#fetch(path, cached);

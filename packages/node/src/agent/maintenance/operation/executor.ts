@@ -113,8 +113,7 @@ export class Executor implements Work {
       if (this.#orders !== undefined) kind.obey?.(this.#orders);
       return kind;
     };
-    const opening = this.#opening.get(name) ?? open();
-    this.#opening.set(name, opening);
+    const opening = this.#opening.getOrInsertComputed(name, () => open());
     opening.catch(() => this.#opening.delete(name));
     return opening;
   }

@@ -37,8 +37,7 @@ export async function openRollout(host: OperationHost): Promise<NodeRollout> {
     date: Date.now,
     control,
     driver(name) {
-      const driver = opened.get(name) ?? open(name);
-      opened.set(name, driver);
+      const driver = opened.getOrInsertComputed(name, () => open(name));
       driver.catch(() => opened.delete(name));
       return driver;
     },

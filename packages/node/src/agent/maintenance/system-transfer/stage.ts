@@ -19,6 +19,7 @@ import {
   type SystemPart,
 } from "@aether/core/internal/metal/system-artifact/manifest";
 import { syncFolder } from "@aether/system/internal/durable-file";
+import { readAtMost } from "@aether/system/internal/read-at-most";
 import { pieceBytes } from "../../../host/system-artifact/blocks.ts";
 import { readLocalPieces } from "./local-blocks.ts";
 import { PartialFile } from "./partial-file.ts";
@@ -149,7 +150,7 @@ async function* splitFrames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
   for await (const chunk of chunks) {
     buffered.push(chunk);
     for (bufferedBytes += chunk.length; bufferedBytes >= neededBytes;) {
-      const all = Buffer.concat(buffered);
+      const all = bytes;
       neededBytes = 4 + all.readUInt32BE();
       if (neededBytes > packedBytesMax(pieceBytes)) throw new Error("it sent a frame that is too large");
       if (bufferedBytes < neededBytes) break;
@@ -162,11 +163,7 @@ async function* splitFrames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
 }
 
 async function collect(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
-  const buffered: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    if ((bytes += chunk.length) > bytesMax) throw new Error(`it sent more than ${bytesMax} bytes`);
-    buffered.push(chunk);
-  }
+  const bytes = await readAtMost(chunks, bytesMax);
+  if (bytes === null) throw new Error(`it sent more than ${bytesMax} bytes`);
   return Buffer.concat(buffered);
 }

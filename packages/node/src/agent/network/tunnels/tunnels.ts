@@ -204,8 +204,10 @@ export class NodeTunnels implements Tunnels {
       this.#peers.delete(name);
     }
     for (const [name, wanted] of planned) {
-      const peer = this.#peers.get(name) ?? new Peer(this.#peerOwner, wanted, plan.own, this.#peerFile.take(name));
-      this.#peers.set(name, peer);
+      const peer = this.#peers.getOrInsertComputed(
+        name,
+        () => new Peer(this.#peerOwner, wanted, plan.own, this.#peerFile.take(name)),
+      );
       peer.update(wanted, plan.own);
       for (const device of ["direct", "relayed"] as const) {
         const tunnel = peer.path[device];

@@ -17,7 +17,7 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import type { FirstPass } from "../capture/first-pass.ts";
 import type { FolderCapture } from "../capture/folder-capture.ts";
 import { changesName, removedName } from "../capture/parts.ts";
-import { collect, inFolder, lineageOf, listInodes } from "../capture/tree.ts";
+import { inFolder, lineageOf, listInodes } from "../capture/tree.ts";
 import type { BackupTarget } from "../database/engine.ts";
 import type { RunningDatabase } from "../database/ports.ts";
 import { slow } from "../drivers/content.ts";
@@ -232,7 +232,7 @@ class BaseBackup implements BackupTarget {
   /** A restore takes owners and modes from the second part, so its folders get those of the live ones. It resolves with the overlay's size. */
   async #handOverOverlay(): Promise<number> {
     const { job } = this.#setting;
-    const files = await collect(
+    const files = await Array.fromAsync(
       listInodes({ path: this.#overlay, enter: inFolder, exclude: [], signal: job.signal, isLive: false }),
     );
     await OpenFolder.use(`${await job.place()}/`, async (volume) => {

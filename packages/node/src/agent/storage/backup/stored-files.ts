@@ -8,7 +8,7 @@ import { isBelow } from "@aether/core/internal/storage/job/backup-path";
 import { readTar, type TarEntry } from "../../../host/tar.ts";
 import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
 import { changesName, dropRemoved, joinParts, parseRemoved, removedName } from "../capture/parts.ts";
-import { collect, lineageOf, literalPattern } from "../capture/tree.ts";
+import { lineageOf, literalPattern } from "../capture/tree.ts";
 import { makeFolder } from "../drivers/folder-content.ts";
 import { listEntries, withLastArguments, type Entry } from "./backup-files.ts";
 import { digHoles } from "./holes.ts";
@@ -136,7 +136,7 @@ const sortKeyOf = ({ path }: Entry): string => path.replaceAll("/", "\0");
 
 async function listChanges(restic: Restic, { id, firstPart }: Source, paths: readonly string[], isRecursive: boolean) {
   if (firstPart === undefined) return [];
-  const entries = await collect(listEntries(restic, id, paths.map(inChanges), isRecursive));
+  const entries = await Array.fromAsync(listEntries(restic, id, paths.map(inChanges), isRecursive));
   return entries
     .filter(({ path }) => isBelow(path, changesName))
     .map((entry): StoredFile => ({

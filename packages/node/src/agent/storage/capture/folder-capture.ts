@@ -15,7 +15,7 @@ import { slow } from "../drivers/content.ts";
 import { Changes, type Difference } from "./changes.ts";
 import { findReadFolders, type FirstPass, type Folders } from "./first-pass.ts";
 import { changesName, formatRemoved, removedName } from "./parts.ts";
-import { collect, listFoldersAbove, listInodes, listWrittenPaths, parentOf, writePaths, type Inode, type Tree } from "./tree.ts";
+import { listFoldersAbove, listInodes, listWrittenPaths, parentOf, writePaths, type Inode, type Tree } from "./tree.ts";
 
 export interface CaptureSetting {
   readonly source: Omit<Tree, "isLive">;
@@ -68,7 +68,10 @@ export class FolderCapture {
     const fileTime =
       1_000 * Number(await runTool("sh", ["-c", ': >"$0" && find "$0" -printf %C@', join(setting.scratch, "time")]));
     const capture = new FolderCapture(setting, fileTime);
-    const [folders] = await Promise.all([collect(listInodes(capture.#live, { tests: ["-type", "d"] })), capture.#flush()]);
+    const [folders] = await Promise.all([
+      Array.fromAsync(listInodes(capture.#live, { tests: ["-type", "d"] })),
+      capture.#flush(),
+    ]);
     capture.#foldersBefore = new Map(folders.map(({ path, inode }) => [path, inode]));
     return capture;
   }

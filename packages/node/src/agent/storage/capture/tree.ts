@@ -100,13 +100,7 @@ export async function* listWrittenPaths(tree: Tree, file: string): AsyncGenerato
 
 /** The command gets the paths on its standard input, each with "./" before it and a NUL after it. */
 export async function runIn(tree: Tree, command: readonly string[], paths: readonly string[] = []): Promise<void> {
-  await collect(readRecords(tree, command, paths));
-}
-
-export async function collect<Each>(all: AsyncIterable<Each>): Promise<readonly Each[]> {
-  const list: Each[] = [];
-  for await (const each of all) list.push(each);
-  return list;
+  await Array.fromAsync(readRecords(tree, command, paths));
 }
 
 function find(tree: Tree, { from = [""], isFlat = false, tests = [] }: Search, format: string): AsyncGenerator<string> {

@@ -35,8 +35,7 @@ export class NfsDriver extends SharedDriver {
   }
 
   override async placeOf(id: string): Promise<string> {
-    const probe = probes.get(this.#point) ?? this.#reach().finally(() => probes.delete(this.#point));
-    probes.set(this.#point, probe);
+    const probe = probes.getOrInsertComputed(this.#point, () => this.#reach().finally(() => probes.delete(this.#point)));
     await probe;
     return join(this.#point, id);
   }

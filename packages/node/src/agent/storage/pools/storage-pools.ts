@@ -146,8 +146,7 @@ export class StoragePools {
   }
 
   #refresh(key: string): Promise<void> {
-    const reading = this.#readings.get(key) ?? { isLow: false, freshUntil: 0 };
-    this.#readings.set(key, reading);
+    const reading = this.#readings.getOrInsertComputed(key, () => ({ isLow: false, freshUntil: 0 }));
     if (reading.freshUntil <= this.#ports.clock.now()) reading.measuring ??= this.#measure(key, reading);
     return reading.measuring ?? Promise.resolve();
   }

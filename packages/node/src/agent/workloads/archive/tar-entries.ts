@@ -143,9 +143,7 @@ class Input {
 
   async take(bytes: number): Promise<Buffer> {
     if (bytes <= this.#bytesAtHand) return this.#cut(bytes);
-    const pieces: Buffer[] = [];
-    for await (const piece of this.upTo(this.offset + bytes)) pieces.push(piece);
-    return Buffer.concat(pieces);
+    return Buffer.concat(await Array.fromAsync(this.upTo(this.offset + bytes)));
   }
 
   async skipTo(end: number): Promise<void> {

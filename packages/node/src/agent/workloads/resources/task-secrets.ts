@@ -133,8 +133,7 @@ export class TaskSecrets {
       }
       try {
         if (fault !== undefined) throw new Error(fault);
-        const text = files.get(path) ?? secretsIn(dataDir)(path);
-        files.set(path, text);
+        const text = files.getOrInsertComputed(path, () => secretsIn(dataDir)(path));
         if (task.template.stay === true) kept.values.set(path, text).delete(key);
         return text;
       } catch (error) {
@@ -203,8 +202,7 @@ export class TaskSecrets {
         new Map<string, string>();
       return { values: new Map(saved), faults: new Map(), saved, given: new Set() };
     };
-    const kept = this.#kept.get(task.id) ?? load();
-    this.#kept.set(task.id, kept);
+    const kept = this.#kept.getOrInsertComputed(task.id, () => load());
     return kept;
   }
 

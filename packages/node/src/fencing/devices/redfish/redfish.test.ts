@@ -132,7 +132,7 @@ describe("discovery", () => {
     bmc.intercept = () => ({ status: 302, headers: { Location: "/again" } });
     await expect(read(bmc)).rejects.toThrow("with 302");
     bmc.intercept = () => ok("x".repeat(9 * 1024 * 1024));
-    await expect(read(bmc)).rejects.toThrow("exceeded max size");
+    await expect(read(bmc)).rejects.toThrow("its answer has more than 8 MiB");
     bmc.intercept = () => new Promise(() => undefined);
     await expect(read(bmc, {}, never, { ...noPauses, exchangeMs: 50 })).rejects.toThrow("no answer within 0.05 s");
   });

@@ -105,11 +105,9 @@ export class Router {
     this.#listed = new Set();
     this.#challenges = new Map(Object.entries(challenges));
     for (const [id, routing] of Object.entries(routings)) {
-      const pools = this.#pools.get(id) ?? new Map<string, Pool>();
-      this.#pools.set(id, pools);
+      const pools = this.#pools.getOrInsertComputed(id, () => new Map<string, Pool>());
       for (const { name, instances, https } of routing.sides) {
-        const pool = pools.get(name) ?? new Pool();
-        pools.set(name, pool);
+        const pool = pools.getOrInsertComputed(name, () => new Pool());
         pool.list(https ? instances.map((one) => ({ ...one, https })) : instances, routing.concurrency, this.#limits.queueMs);
         this.#listed.add(pool);
       }

@@ -77,8 +77,10 @@ export class Standbys {
   #follow(volume: string, instruction: Instruction | undefined): void {
     if (this.#followers.get(volume)?.order.standbyId !== instruction?.order.standbyId) this.#endFollower(volume);
     if (instruction === undefined) return;
-    const follower = this.#followers.get(volume) ?? new Follower(this.#ports, volume, instruction, this.idle(volume));
-    this.#followers.set(volume, follower);
+    const follower = this.#followers.getOrInsertComputed(
+      volume,
+      () => new Follower(this.#ports, volume, instruction, this.idle(volume)),
+    );
     follower.obey(instruction);
   }
 

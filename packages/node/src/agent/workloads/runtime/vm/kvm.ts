@@ -1,5 +1,5 @@
 /** Tests KVM by running a tiny guest. /dev/kvm can exist and still run no ordinary guest, above all inside another virtual machine. */
-import { access, constants, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { access, constants, mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -27,15 +27,14 @@ export async function kvmWorks(dataDir: string): Promise<boolean> {
 }
 
 export async function runsGuest(accelerator: string, timeout: number): Promise<boolean> {
-  const cwd = await mkdtemp(join(tmpdir(), "aether-kvm-"));
-  try {
-    await writeFile(join(cwd, "firmware"), Buffer.alloc(0x1_00_00).fill(firmwareCode, 0xff_f0, "hex"));
-    const machine = ["-accel", accelerator, "-cpu", "max", "-machine", "q35", "-m", "16", "-no-reboot", "-bios", "firmware"];
-    return await runTool(qemu, [...bareOptions, ...machine, "-device", "isa-debug-exit,iobase=0xf4"], { cwd, timeout }).then(
-      () => false,
-      (error: unknown) => (error as ToolError).exitCode === firmwareExitCode,
-    );
-  } finally {
-    await rm(cwd, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), "aether-kvm-"));
+  await writeFile(join(folder.path, "firmware"), Buffer.alloc(0x1_00_00).fill(firmwareCode, 0xff_f0, "hex"));
+  const machine = ["-accel", accelerator, "-cpu", "max", "-machine", "q35", "-m", "16", "-no-reboot", "-bios", "firmware"];
+  return await runTool(qemu, [...bareOptions, ...machine, "-device", "isa-debug-exit,iobase=0xf4"], {
+    cwd: folder.path,
+    timeout,
+  }).then(
+    () => false,
+    (error: unknown) => (error as ToolError).exitCode === firmwareExitCode,
+  );
 }

@@ -20,7 +20,6 @@ export function readSubnets(tenant: string | null): Promise<readonly string[]> {
     const network = known ?? (await read());
     return (network.IPAM.Config ?? []).map(({ Subnet }) => Subnet);
   };
-  const answer = asking.get(tenant) ?? ask().finally(() => asking.delete(tenant));
-  asking.set(tenant, answer);
+  const answer = asking.getOrInsertComputed(tenant, () => ask().finally(() => asking.delete(tenant)));
   return answer;
 }
