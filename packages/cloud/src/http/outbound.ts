@@ -56,8 +56,9 @@ export async function open(address: URL | string, request: OutboundRequest): Pro
   const { method = "GET", body, withinMs, silenceMs, connectMs = silenceMs ?? withinMs, pool = new Pool(1) } = request;
   const url = new URL(address);
   const proxy = proxyFor(url, request.env ?? process.env);
-  // A limit that ends with the deadline would race it, and undici's timers may come early. To undici, 0 is no limit.
-  const dispatcher = await pool.dispatcherFor(url, proxy, { ...request, connectMs: connectMs < withinMs ? connectMs : 0 });
+  // undici's timers may come early, and the deadline should be the one to speak. A silent proxy must still free its place in the pool.
+  const connecting = { ...request, connectMs: connectMs < withinMs ? connectMs : withinMs + 2_000 };
+  const dispatcher = await pool.dispatcherFor(url, proxy, connecting);
   const release = (): void => (pool === request.pool ? undefined : pool.close());
   const deadline = withinMs === Infinity ? undefined : AbortSignal.timeout(Math.ceil(withinMs));
   const fail = (error: Error): never => {
