@@ -19,7 +19,7 @@ it("the newest npm installs a command that starts a cluster", { timeout: 600_000
     rmSync(folder, { recursive: true, force: true });
   });
   packNpmPackage(root, folder);
-  const [tarball = ""] = readdirSync(folder).filter((name) => name.endsWith(".tgz"));
+  const tarball = readdirSync(folder).find((name) => name.endsWith(".tgz")) ?? "";
   const env = {
     ...process.env,
     PATH: `${folder}/bin:${process.env["PATH"]}`,

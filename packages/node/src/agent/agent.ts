@@ -16,7 +16,6 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { agentsInView } from "@aether/core/internal/cluster/agent/view-key";
-import { pause } from "@aether/system/internal/wait";
 import { isOutOfRoom } from "./disk-reserve.ts";
 import { addedAddresses } from "./link/join-settings.ts";
 import type { AgentIdentity, AgentPorts, Contact, Ending, Orders, View } from "./ports.ts";
@@ -370,7 +369,7 @@ export class Agent {
         this.#saveFault = errorText(error);
         if (isOutOfRoom(error)) this.#goOnWithoutRoom(next);
         this.report();
-        await pause(this.#ports.clock, saveAgainMs);
+        await new Promise<void>((resume) => this.#ports.clock.after(saveAgainMs, resume));
         continue;
       }
       if (this.#saveFault !== "") this.#ports.log.info("saved-again", {});

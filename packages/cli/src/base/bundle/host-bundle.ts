@@ -35,8 +35,7 @@ export async function prepareBundle(
   const arch = parseProcessor(machine);
   if (arch === undefined)
     throw new Failure(exit.rejected, printable(`${name} has the processor ${machine}`), "Aether runs on x86_64 and aarch64");
-  const packed = own.getOrInsertComputed(arch, () => pack(join(folder.root, `hosts-bundle-${arch}.tar.gz`), arch, fetching));
-  return packed;
+  return own.getOrInsertComputed(arch, () => pack(join(folder.root, `hosts-bundle-${arch}.tar.gz`), arch, fetching));
 }
 
 /**

@@ -55,8 +55,7 @@ const clients = new WeakMap<Pick<Api, "call">, Calls>();
 
 /** An answer has the type that this release gives it, and is not checked: members of the previous release leave newer fields out. */
 export function clientOf(api: Pick<Api, "call">): Calls {
-  const client = clients.getOrInsertComputed(api, () => bindCalls(api));
-  return client;
+  return clients.getOrInsertComputed(api, () => bindCalls(api));
 }
 
 function bindCalls(api: Pick<Api, "call">): Calls {

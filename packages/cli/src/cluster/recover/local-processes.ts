@@ -24,7 +24,6 @@ export function localProcesses(cluster: string, folder: ClusterFolder): ProcessO
   // Each folder is probed once: two concurrent probes would mistake each other for the daemon.
   const probes = new Map<string, Promise<string | null>>();
   return (name) => {
-    const begun = probes.getOrInsertComputed(name, () => probe(name));
-    return begun;
+    return probes.getOrInsertComputed(name, () => probe(name));
   };
 }

@@ -19,8 +19,7 @@ export const unreadImages = (blueprint: Blueprint, fault: string): ServiceImages
 export async function readImages(blueprint: Blueprint, shell: Shell, cluster?: AskingCluster): Promise<ServiceImages> {
   const readings = new Map<string, Promise<ServiceImage>>();
   const readOnce = (source: string, read: () => Promise<ImageSettings>): Promise<ServiceImage> => {
-    const reading = readings.getOrInsertComputed(source, () => read().then((settings) => ({ settings }), asFault));
-    return reading;
+    return readings.getOrInsertComputed(source, () => read().then((settings) => ({ settings }), asFault));
   };
   const readImage = async ({ file, sources }: ParsedWorkload): Promise<ServiceImage> => {
     const { from, text = "" } = sources.find(({ key }) => key === "image") ?? {};

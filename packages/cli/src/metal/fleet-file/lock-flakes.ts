@@ -15,7 +15,8 @@ export async function lockFlakes(objects: FleetSpec, shell: Pick<Shell, "err">):
   for (const [name, deployment] of Object.entries(deployments)) {
     const { system } = deployment;
     if (system.driver !== "nixos" || system.flake === undefined || isFlakeLocked(system.flake)) continue;
-    const lock = locks.getOrInsertComputed(system.flake, () => lockFlake(system.flake));
+    const lock = locks.get(system.flake) ?? lockFlake(system.flake);
+    locks.set(system.flake, lock);
     try {
       deployments[name] = { ...deployment, system: { ...system, flake: await lock } };
     } catch (error) {

@@ -24,8 +24,7 @@ export class HistoryStore {
 
   /** `key` is a {@link historyKey}. A damaged file counts as none. */
   open(key: string): Promise<History> {
-    const history = this.#open.getOrInsertComputed(key, () => this.#read(key));
-    return history;
+    return this.#open.getOrInsertComputed(key, () => this.#read(key));
   }
 
   /** Writes the histories that have at least so many unsaved minutes. */

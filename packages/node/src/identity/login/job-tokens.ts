@@ -62,8 +62,7 @@ export class JobTokens {
 
   #keysOf(rule: TrustRule): Promise<JsonObject> {
     const source = `${rule.issuer}\n${rule.ca}`;
-    const keys = this.#fetches.getOrInsertComputed(source, () => fetchKeys(rule).finally(() => this.#fetches.delete(source)));
-    return keys;
+    return this.#fetches.getOrInsertComputed(source, () => fetchKeys(rule).finally(() => this.#fetches.delete(source)));
   }
 }
 

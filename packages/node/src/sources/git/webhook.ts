@@ -26,8 +26,7 @@ export function webhookServer(p: WebhookParts): (request: IncomingMessage, respo
   const secrets = new Map<string, Promise<string>>();
   const secretOf = (reference: string): Promise<string> => {
     if (!secrets.has(reference)) setTimeout(() => secrets.delete(reference), secretKeptMs).unref();
-    const secret = secrets.getOrInsertComputed(reference, () => p.lookUp(reference));
-    return secret;
+    return secrets.getOrInsertComputed(reference, () => p.lookUp(reference));
   };
   const answer = async (request: IncomingMessage): Promise<readonly [number, string]> => {
     if (request.method !== "POST") return [405, "A webhook takes POST."];

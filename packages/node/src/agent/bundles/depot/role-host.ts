@@ -43,8 +43,7 @@ const hasRke2 = (index: RoleIndex | undefined): boolean => index?.components.som
 const hosts = new WeakMap<RolePorts, RoleHost>();
 
 export function roleHostOf(ports: RolePorts): RoleHost {
-  const host = hosts.getOrInsertComputed(ports, () => new RoleHost(ports));
-  return host;
+  return hosts.getOrInsertComputed(ports, () => new RoleHost(ports));
 }
 
 export class RoleHost {

@@ -212,8 +212,7 @@ export class PrivateNames {
     const { directory } = this.#options;
     const common = directory.zone();
     if (directory.hasApplicationPeers) return common;
-    const zone = this.#privateZones.getOrInsertComputed(common, () => directory.buildPrivateZone());
-    return zone;
+    return this.#privateZones.getOrInsertComputed(common, () => directory.buildPrivateZone());
   }
 
   /** By "SERVICE SLOT". While the cluster only counts, names give the nodes' ports, and an instance has none before it is ready. */

@@ -13,8 +13,7 @@ export async function answerProbe({ targets }: Probe, probePeer: ProbePeer = asy
   const peers = new Map<string, Promise<boolean | null>>();
   const reached = targets.slice(0, probeTargetsMax).map((target) => {
     if (!("peer" in target)) return reaches(target);
-    const verdict = peers.getOrInsertComputed(target.peer, () => inTime(probePeer(target.peer)));
-    return verdict;
+    return peers.getOrInsertComputed(target.peer, () => inTime(probePeer(target.peer)));
   });
   return { reached: await Promise.all(reached) };
 }

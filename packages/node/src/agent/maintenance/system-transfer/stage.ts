@@ -150,7 +150,7 @@ async function* splitFrames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
   for await (const chunk of chunks) {
     buffered.push(chunk);
     for (bufferedBytes += chunk.length; bufferedBytes >= neededBytes;) {
-      const all = bytes;
+      const all = Buffer.concat(buffered);
       neededBytes = 4 + all.readUInt32BE();
       if (neededBytes > packedBytesMax(pieceBytes)) throw new Error("it sent a frame that is too large");
       if (bufferedBytes < neededBytes) break;
@@ -165,5 +165,5 @@ async function* splitFrames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
 async function collect(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
   const bytes = await readAtMost(chunks, bytesMax);
   if (bytes === null) throw new Error(`it sent more than ${bytesMax} bytes`);
-  return Buffer.concat(buffered);
+  return bytes;
 }

@@ -16,8 +16,7 @@ export class StoreSlots {
   /** The slots of the store that has the repository at `location`. */
   of(location = ""): Slots {
     const store = storeOf(location);
-    const slots = this.#byStore.getOrInsertComputed(store, () => new Slots(this.#count));
-    return slots;
+    return this.#byStore.getOrInsertComputed(store, () => new Slots(this.#count));
   }
 }
 

@@ -176,7 +176,8 @@ export class NodeDatabases implements Databases {
   async #watch(volume: string): Promise<DatabaseWatch> {
     const code = await this.#code.load();
     if (this.#orders === undefined) throw new Error("the agent is stopping");
-    const watch = this.#watches.getOrInsertComputed(volume, () => new code.DatabaseWatch(this.#ports, volume, this.#orders));
+    const watch = this.#watches.get(volume) ?? new code.DatabaseWatch(this.#ports, volume, this.#orders);
+    this.#watches.set(volume, watch);
     return watch;
   }
 }

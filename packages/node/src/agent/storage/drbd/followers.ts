@@ -30,8 +30,7 @@ export class Followers {
   orderOf = (id: string): VolumeOrder | undefined => this.#orders.get(id);
 
   of(id: string): Follower {
-    const follower = this.#followers.getOrInsertComputed(id, () => new Follower(this.#ports, id, this.#deviceOf(id)));
-    return follower;
+    return this.#followers.getOrInsertComputed(id, () => new Follower(this.#ports, id, this.#deviceOf(id)));
   }
 
   wakeAll(): void {

@@ -202,8 +202,7 @@ export class TaskSecrets {
         new Map<string, string>();
       return { values: new Map(saved), faults: new Map(), saved, given: new Set() };
     };
-    const kept = this.#kept.getOrInsertComputed(task.id, () => load());
-    return kept;
+    return this.#kept.getOrInsertComputed(task.id, () => load());
   }
 
   async #save(task: Task, kept: Kept): Promise<void> {

@@ -109,8 +109,7 @@ function openCommit(top: string, ask: Ask): Commit {
     },
     list: (folder) => ask("list", relative(top, folder)),
     read(path) {
-      const content = contents.getOrInsertComputed(path, () => Buffer.from(ask("read", relative(top, path))));
-      return content;
+      return contents.getOrInsertComputed(path, () => Buffer.from(ask("read", relative(top, path))));
     },
     explain: errorText,
   };

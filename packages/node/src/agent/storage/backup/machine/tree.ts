@@ -122,8 +122,7 @@ export class BackupTree {
   }
 
   #chunksOf(disk: string): Map<number, string> {
-    const chunks = this.#chunks.getOrInsertComputed(disk, () => new Map<number, string>());
-    return chunks;
+    return this.#chunks.getOrInsertComputed(disk, () => new Map<number, string>());
   }
 }
 

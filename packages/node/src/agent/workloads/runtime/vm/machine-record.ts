@@ -94,8 +94,7 @@ export function lackOfCpu(own: Cpu, needed: Cpu): string | null {
 
 export function probeQemu(dataDir: string): Promise<NodeQemu> {
   const forget = (): void => void setTimeout(() => probes.delete(dataDir), probeFreshMs).unref();
-  const probe = probes.getOrInsertComputed(dataDir, () => kvmWorks(dataDir).then(askQemu).finally(forget));
-  return probe;
+  return probes.getOrInsertComputed(dataDir, () => kvmWorks(dataDir).then(askQemu).finally(forget));
 }
 
 async function askQemu(hasKvm: boolean): Promise<NodeQemu> {

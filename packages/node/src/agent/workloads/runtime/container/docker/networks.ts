@@ -20,6 +20,5 @@ export function readSubnets(tenant: string | null): Promise<readonly string[]> {
     const network = known ?? (await read());
     return (network.IPAM.Config ?? []).map(({ Subnet }) => Subnet);
   };
-  const answer = asking.getOrInsertComputed(tenant, () => ask().finally(() => asking.delete(tenant)));
-  return answer;
+  return asking.getOrInsertComputed(tenant, () => ask().finally(() => asking.delete(tenant)));
 }
