@@ -18,7 +18,7 @@ export interface Connecting {
 
 /** Its message names neither the address, which may be a secret, nor the proxy's credentials. Other failures are Node's or undici's. */
 export class OutboundFault extends Error {
-  readonly code: "ETIMEDOUT" | "ECONNRESET" | "ERR_CONNECT_TIMEOUT" | "ERR_PROXY" | "ERR_TOO_LARGE";
+  readonly code: "ETIMEDOUT" | "ECONNRESET" | "EPROTO" | "ERR_CONNECT_TIMEOUT" | "ERR_PROXY" | "ERR_TOO_LARGE";
   constructor(code: OutboundFault["code"], message: string) {
     super(message);
     this.code = code;
@@ -89,6 +89,8 @@ function explain(error: NodeJS.ErrnoException, proxy: Proxy | null, { connectMs 
   const { code = "", message } = error;
   if (code === "UND_ERR_CONNECT_TIMEOUT")
     return new OutboundFault("ERR_CONNECT_TIMEOUT", `no connection within ${connectMs / 1_000} s`);
+  // OpenSSL's own message is a line of addresses and source files.
+  if (code.startsWith("ERR_SSL_")) return new OutboundFault("EPROTO", `the TLS handshake failed (${code})`);
   if (proxy === null) return error;
   if (/^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH)$/.test(code))
     return new OutboundFault("ERR_PROXY", `the proxy ${proxy.shown} cannot be reached (${code})`);

@@ -5,7 +5,7 @@
 import type { RolloutOrder } from "@aether/core/internal/maintenance/rollout/protocol";
 import { emptyView } from "@aether/node/internal/agent/link/view";
 import { Executor } from "@aether/node/internal/agent/maintenance/operation/executor";
-import { pause } from "@aether/node/internal/agent/maintenance/operation/pause";
+import { pause } from "@aether/system/internal/wait";
 import type { SystemDriver } from "@aether/node/internal/agent/maintenance/rollout/driver";
 import { NodeRollout } from "@aether/node/internal/agent/maintenance/rollout/node-rollout";
 import type { RolloutPorts, TrialTimer } from "@aether/node/internal/agent/maintenance/rollout/ports";
