@@ -5,12 +5,12 @@ import type { NetworkNodeView } from "@aether/core/internal/network/protocol/vie
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { bootClock } from "@aether/node/internal/agent/boot-clock";
-import { waitUntil } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { emptyView } from "@aether/node/internal/agent/link/view";
 import type { AgentServices } from "@aether/node/internal/agent/module-contract";
 import { networkModule } from "@aether/node/internal/agent/network/module";
 import { NodeWork } from "@aether/node/internal/agent/node-work";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { waitUntil } from "@aether/system/internal/wait";
 
 export type Things = Readonly<Record<string, unknown>>;
 
@@ -83,7 +83,7 @@ export class BenchNode {
     let lastAt = 0;
     for (const id of Object.keys(assignments)) lastAt = Math.max(lastAt, await this.#awaitOutput(id));
     // An engine's error is output too.
-    await waitUntil(() => this.#isRunning(Object.keys(assignments).at(-1) ?? ""), Infinity, pollMs);
+    await waitUntil(() => this.#isRunning(Object.keys(assignments).at(-1) ?? ""), Infinity, { everyMs: pollMs });
     const failed = Object.entries(this.work.observe().states).find(([, report]) => hasFailed(report as PlacementReport));
     if (failed !== undefined) throw new Error(`${failed[0]} has not started: ${JSON.stringify(failed[1])}`);
     return lastAt - beganAt;
@@ -93,7 +93,7 @@ export class BenchNode {
   async #awaitOutput(id: string): Promise<number> {
     const readLog = () => statSync(this.work.logFile(id) ?? "", { throwIfNoEntry: false });
     // Reading the reports takes CPU from the starts, so it is rare.
-    while (!(await waitUntil(() => (readLog()?.size ?? 0) > 0, reportPollMs, pollMs))) this.#isRunning(id);
+    while (!(await waitUntil(() => (readLog()?.size ?? 0) > 0, reportPollMs, { everyMs: pollMs }))) this.#isRunning(id);
     return readLog()?.mtimeMs ?? NaN;
   }
 

@@ -7,10 +7,10 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { waitUntil } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { killAll, removeCgroup } from "@aether/node/internal/agent/workloads/runtime/cgroups";
 import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
+import { waitUntil } from "@aether/system/internal/wait";
 import { toolsFolder } from "../../scripts/tools/environment.ts";
 
 const timeoutMs = 170_000;

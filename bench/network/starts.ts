@@ -7,9 +7,9 @@ import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { waitUntil } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/testing/task";
 import { buildExampleImage } from "@aether/node/internal/testing/image-registry";
+import { waitUntil } from "@aether/system/internal/wait";
 import { BenchNode, imageFile } from "./bench-node.ts";
 import type { Start } from "./figures.ts";
 
@@ -33,7 +33,7 @@ async function prepareEngine(): Promise<void> {
   if (runtime !== "docker") return;
   const log = "/run/dockerd.log";
   spawn("dockerd", [], { stdio: ["ignore", "ignore", openSync(log, "w")] });
-  if (!(await waitUntil(() => readFileSync(log, "utf8").includes("API listen on"), 30_000, 50)))
+  if (!(await waitUntil(() => readFileSync(log, "utf8").includes("API listen on"), 30_000, { everyMs: 50 })))
     throw new Error(`Docker has not started:\n${readFileSync(log, "utf8").slice(-1_000)}`);
 }
 

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
-import { waitUntil } from "../../agent/helper-process/proxy-folder.ts";
+import { waitUntil } from "@aether/system/internal/wait";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
 import { agentFolder } from "../../cluster/configuration/agent-folder.ts";
 import { openWork, order } from "./open-work.ts";

@@ -8,7 +8,7 @@ import type { Assignment } from "@aether/core/internal/workloads/placement/assig
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { waitUntil } from "../../agent/helper-process/proxy-folder.ts";
+import { waitUntil } from "@aether/system/internal/wait";
 import type { Task } from "../../agent/workloads/runtime/runtime.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
 import { openWork, order } from "./open-work.ts";

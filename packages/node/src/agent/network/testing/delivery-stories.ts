@@ -8,11 +8,11 @@ import { promisify } from "node:util";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { waitUntil } from "@aether/system/internal/wait";
 import { httpRelayFolder } from "../../delivery/addresses/kernel.ts";
 import { NodeNames } from "../../delivery/dns/node-names.ts";
 import { haproxyObstacle } from "../../delivery/ingress/haproxy/haproxy.ts";
 import { get, routingOf } from "../../delivery/ingress/testing/instance.ts";
-import { waitUntil } from "../../helper-process/proxy-folder.ts";
 import { Rig } from "../../delivery/ingress/testing/rig.ts";
 import { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
@@ -247,7 +247,7 @@ const isCounted = async (): Promise<boolean> => {
   await agent.network.check();
   return JSON.stringify(agent.network.states).includes('"caller":"other","callee":"api"');
 };
-assert.ok(await waitUntil(isCounted, 30_000, 500), JSON.stringify(agent.network.states));
+assert.ok(await waitUntil(isCounted, 30_000, { everyMs: 500 }), JSON.stringify(agent.network.states));
 
 // A role's address leads through the relay, at the declared ports only, and only for a task that uses the role.
 const userAt = tasks.findIndex(({ workload }) => workload === "front");

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { waitUntil } from "../../helper-process/proxy-folder.ts";
+import { waitUntil } from "@aether/system/internal/wait";
 import { failureMessage, toolEnvironment } from "../../workloads/runtime/tool.ts";
 import type { Programs } from "../programs.ts";
 
@@ -38,7 +38,7 @@ export class RealFirewalld {
     const script = "mount -t tmpfs none /run && exec setpriv --bounding-set -sys_module --pdeathsig KILL firewalld";
     this.#daemon = this.#spawn(["unshare", "--mount", "sh", "-c", script]);
     const isRunning = async () => (await failureMessage(this.#host.run(["firewall-cmd", "--state"]))) === null;
-    if (!(await waitUntil(isRunning, 60_000, 500))) throw new Error("firewalld did not start");
+    if (!(await waitUntil(isRunning, 60_000, { everyMs: 500 }))) throw new Error("firewalld did not start");
   }
 
   async stop(): Promise<void> {

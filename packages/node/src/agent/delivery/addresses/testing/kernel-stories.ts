@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { waitUntil } from "../../../helper-process/proxy-folder.ts";
+import { waitUntil } from "@aether/system/internal/wait";
 import { filterTenants, isFilterMissing } from "../../dns/tenant-filter.ts";
 import { tenantUids } from "../../../workloads/runtime/confinement.ts";
 import type { Task } from "../../../workloads/runtime/runtime.ts";

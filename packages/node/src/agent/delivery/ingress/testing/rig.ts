@@ -4,12 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EntranceReport, EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import { waitUntil } from "@aether/system/internal/wait";
 import { bootClock } from "../../../boot-clock.ts";
 import { checkInstance } from "../../../workloads/resources/health-check.ts";
 import { Entrance } from "../entrance.ts";
 import { GuardedProxy } from "../guarded-proxy.ts";
 import type { NetworkPorts } from "../network-ports.ts";
-import { ProxyFolder, waitUntil } from "../../../helper-process/proxy-folder.ts";
+import { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { repeatRequest } from "../repeat-request.ts";
 
 const builtin = [process.execPath, join(import.meta.dirname, "builtin-main.ts")];

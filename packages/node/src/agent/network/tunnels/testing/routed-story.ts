@@ -3,7 +3,7 @@
  * unless the tunnels are those of ENGINE.
  */
 import assert from "node:assert/strict";
-import { waitUntil } from "../../../helper-process/proxy-folder.ts";
+import { waitUntil } from "@aether/system/internal/wait";
 import { routerNamespace } from "../../router/names.ts";
 import { NamespaceSite, type SiteNode } from "./namespace-site.ts";
 
@@ -17,7 +17,7 @@ const onHost = (name: string, script: string) => site.run(`ip netns exec host-${
 const print = (text: string): void => void process.stdout.write(`${Math.round(process.uptime())} s: ${text}\n`);
 
 async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  assert.ok(await waitUntil(holds, 90_000, 1_000), `not within 90 s: ${what}`);
+  assert.ok(await waitUntil(holds, 90_000, { everyMs: 1_000 }), `not within 90 s: ${what}`);
   print(what);
 }
 
