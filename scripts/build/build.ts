@@ -14,6 +14,7 @@ import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bu
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
 import { mcpEffect } from "./mcp-effect.ts";
+import { packedUndici } from "./packed-undici.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
@@ -176,7 +177,10 @@ const metafiles = [
     ...resident,
     plugins: [requireBuiltins, composeConverter.plugin, hashThread.plugin, embedPage(/dashboard-page\/bundle\.ts$/, page)],
   }),
-  await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins, hashThread.plugin] }),
+  await bundle(["daemon/aetherd-agent"], "packages/node", {
+    ...resident,
+    plugins: [requireBuiltins, hashThread.plugin, packedUndici],
+  }),
   await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
   composeConverter.metafile!,
   hashThread.metafile!,
