@@ -19,6 +19,8 @@ sender="$as_root rsync --server --sender -lHogtprSe.$features --specials --numer
 options="restrict,expiry-time=\"$(date -d '7 days' +%Y%m%d)\",command=\"$sender\""
 
 settings=$($as_root sshd -T)
+# Newer releases of OpenSSH print capitals in keywords, and list a post-quantum host key last, which older clients do not know.
+settings=$(echo "$settings" | sed '/^HostKey .*mldsa/d; s/^HostKey /hostkey /; s/^AuthorizedKeysFile /authorizedkeysfile /')
 keys=$(echo "$settings" | sed -n "s|%h|$HOME|g; s|%u|$(id -un)|g; s/^authorizedkeysfile \([^ ]*\).*/\1/p")
 mkdir -p "${keys%/*}"
 # Several volumes withdraw their keys at once.

@@ -64,7 +64,7 @@ export async function lendPath(env: NodeJS.ProcessEnv, address: string, { mount,
 /** The node has no ~/.ssh/config, so it gets what this computer's makes of the address. */
 async function resolveLogin(env: NodeJS.ProcessEnv, address: string): Promise<PullSource> {
   const settings = await runSshTool(env, "ssh", "-G", "--", address);
-  const valueOf = (key: string): string => new RegExp(`^${key} (.*)$`, "m").exec(settings)?.[1] ?? "";
+  const valueOf = (key: string): string => new RegExp(`^${key} (.*)$`, "im").exec(settings)?.[1] ?? "";
   const host = valueOf("hostname");
   return { host: host.includes(":") ? `[${host}]` : host, port: Number(valueOf("port")), user: valueOf("user") };
 }

@@ -25,7 +25,12 @@ export async function askSshd(
   // A server that its socket starts has no /run/sshd until then. -G, from OpenSSH 9.3 on, does not need it.
   const lacksRunFolder = tested.code !== 0 && !existsSync(join(host.root, "run/sshd"));
   const { code, stdout } = lacksRunFolder ? await host.run(["sshd", "-G", ...words]) : tested;
-  return code === 0 ? stdout.trim().split("\n") : lastLines(tested.stderr);
+  if (code !== 0) return lastLines(tested.stderr);
+  // Newer releases of OpenSSH print capitals in keywords.
+  return stdout
+    .trim()
+    .split("\n")
+    .map((line) => line.replace(/^\S+/, (keyword) => keyword.toLowerCase()));
 }
 
 export const valuesOf = (settings: SshdSettings, keyword: string): readonly string[] =>

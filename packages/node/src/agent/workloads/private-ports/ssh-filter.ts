@@ -86,7 +86,7 @@ class SshFilter {
     if (limit.kind === "none") return this.#table.remove();
     // sshd refuses to tell while it is stopped, or its file has a fault. It then has the ports that it had.
     const settings = await runTool("sshd", ["-T"], { timeout: 10_000 }).catch(() => "");
-    this.#ports = settings.match(/(?<=^listenaddress \S+:)\d+/gm) ?? this.#ports;
+    this.#ports = settings.match(/(?<=^listenaddress \S+:)\d+/gim) ?? this.#ports;
     // A slip in the file must not make nft refuse the other addresses.
     const sources = [...limit.sources, ...readFurtherAdminSources()].filter((source) => parseIpOrSubnet(source) !== null);
     await this.#table.loadRules((table) => renderSshRules(table, this.#ports, sources));
