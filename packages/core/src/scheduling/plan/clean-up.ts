@@ -85,7 +85,7 @@ function cleanUpEnded(world: World, workload: Workload, instance: Instance): rea
 
 /** Ends a placement without a receipt, if its node is fenced or given up. Giving up a host does not prove that its singletons have ended. */
 function planPlacementEnd(world: World, { id, row }: Placement): DomainEvent | null {
-  const isProvenOver = isProvenFor(world, row.node, row.incarnation, row.whenCutOff === "run" || row.stay);
+  const isProvenOver = isProvenFor(world, row.node, row.incarnation, { needsNoLease: row.whenCutOff === "run" || row.stay });
   if (endsByFence(row) && isProvenOver) {
     // The end of a lease ends only singletons. The others are given up, and may run until their node hears of that.
     const hasEnded = row.singleton === true || world.get(fences, row.node)?.row.proof?.by !== "lease";

@@ -31,5 +31,9 @@ export function findTrialNode(world: World, spec: WorkloadSpec, [last]: readonly
 }
 
 /** Whether the node's fence proves that an instance has ended. The end of a lease proves nothing of an instance that needs no lease. */
-export const isProvenFor = (world: World, node: string, incarnation: number, needsNoLease: true | undefined): boolean =>
-  isProven(world, node, incarnation) && (needsNoLease !== true || world.get(fences, node)?.row.proof?.by !== "lease");
+export const isProvenFor = (
+  world: World,
+  node: string,
+  incarnation: number,
+  { needsNoLease }: { readonly needsNoLease: true | undefined },
+): boolean => isProven(world, node, incarnation) && (needsNoLease !== true || world.get(fences, node)?.row.proof?.by !== "lease");

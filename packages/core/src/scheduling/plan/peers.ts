@@ -25,7 +25,7 @@ import { tellsOfPeerData } from "../../workloads/spec/peers.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { nameOfWorkload } from "../../workloads/names/resolve.ts";
-import type { Obstacle } from "./pending-instance.ts";
+import type { Obstacle } from "./obstacle.ts";
 
 interface PeersPlan {
   /** The roster comes first, since the orders follow from it. */

@@ -54,7 +54,8 @@ import { growsDisks, planLiveChange, takesWhileRunning } from "./machine-changes
 import { explainColdMove, planDeparture } from "../mobility/migratable.ts";
 import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
 import { findApplication, findOwningService } from "../../workloads/workload/owned.ts";
-import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
+import type { Obstacle } from "./obstacle.ts";
+import { findPendingInstance, type PendingInstance } from "./pending-instance.ts";
 import { awaitsLeave } from "./peers.ts";
 import {
   chooseLoadingSuccessor,

@@ -19,7 +19,8 @@ import { successorId, successors, type Successor, type SuccessorRow } from "../.
 import { templateAt } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, placementPresence } from "../../workloads/placement/eligibility.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
-import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
+import type { Obstacle } from "./obstacle.ts";
+import { findPendingInstance, type PendingInstance } from "./pending-instance.ts";
 
 export type Succession =
   /** The placement may stop. */

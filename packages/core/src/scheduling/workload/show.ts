@@ -47,7 +47,7 @@ import { showLeftBehind } from "../mobility/left-behind.ts";
 import { hasScratchRoot } from "../../workloads/spec/scratch-root.ts";
 import { holdsUpDrain, localVolumesOf, migrationOf, whyImmovable } from "../mobility/migratable.ts";
 import { findApplication } from "../../workloads/workload/owned.ts";
-import type { Obstacle } from "../plan/pending-instance.ts";
+import type { Obstacle } from "../plan/obstacle.ts";
 import { planWorkload, type Plan } from "../plan/plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "../../workloads/workload/shapes.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
