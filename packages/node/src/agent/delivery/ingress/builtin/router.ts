@@ -29,7 +29,7 @@ import { GateCheck, withPage } from "./gate.ts";
 import { isTooLarge } from "./headers.ts";
 import { Holds } from "./holds.ts";
 import { Pool } from "./pool.ts";
-import { redirectOrigin, Visitors } from "./visitor.ts";
+import { findRedirect, Visitors } from "./visitor.ts";
 
 /** A routing, prepared for requests. Its `Plan` has the rules, and each side's share of the traffic. */
 interface Service extends Plan {
@@ -40,6 +40,18 @@ interface Service extends Plan {
   readonly limits: Limits;
   readonly isHttp2: boolean;
   readonly hasSeveralRoutes: boolean;
+}
+
+/** What a route leads to. `check` is its gate, if it has one. */
+interface RouteEntry {
+  readonly service: Service;
+  readonly check: GateCheck | undefined;
+}
+
+interface HttpRouteEntry extends RouteEntry {
+  readonly route: HttpRoute;
+  /** The route's path, with a slash at its end. */
+  readonly prefix: string;
 }
 
 /** An answer that the proxy gives itself, without asking an instance. */
@@ -80,9 +92,9 @@ export class Router {
   /** By routing and side. A pool stays while it is listed or drains. */
   readonly #pools = new Map<string, Map<string, Pool>>();
   #listed = new Set<Pool>();
-  /** Each host's prefixes, the longest first. They end with a slash. */
-  #hosts = new Map<string, (readonly [string, Service, HttpRoute, GateCheck | undefined])[]>();
-  #ports = new Map<number, readonly [Service, GateCheck | undefined]>();
+  /** Each host's routes, the longest prefix first. */
+  #hosts = new Map<string, HttpRouteEntry[]>();
+  #ports = new Map<number, RouteEntry>();
   /** The answers to ACME's HTTP-01 challenges, by token. */
   #challenges = new Map<string, string>();
   /** The routings whose requests wait for an instance. */
@@ -124,44 +136,51 @@ export class Router {
       for (const route of routing.routes) {
         const gate = gates[routeText(route)];
         const check = gate && new GateCheck(gate);
-        if (!isHttp(route)) this.#ports.set(route.port, [service, check]);
-        else
-          this.#hosts.set(route.host, [
-            ...(this.#hosts.get(route.host) ?? []),
-            [route.path === "/" ? "/" : `${route.path}/`, service, route, check],
-          ]);
+        if (isHttp(route)) {
+          const prefix = route.path === "/" ? "/" : `${route.path}/`;
+          this.#hosts.getOrInsert(route.host, []).push({ service, check, route, prefix });
+        } else {
+          this.#ports.set(route.port, { service, check });
+        }
       }
     }
-    for (const prefixes of this.#hosts.values()) prefixes.sort(([a], [b]) => b.length - a.length);
+    for (const entries of this.#hosts.values()) entries.sort((a, b) => b.prefix.length - a.prefix.length);
     for (const pools of this.#pools.values()) for (const pool of pools.values()) if (!this.#listed.has(pool)) pool.list([], 0);
     this.#held = new Set(Object.entries(routings).flatMap(([id, routing]) => (isHeld(routing) ? id : [])));
     this.#holds.keepOnly(this.#held);
   }
 
+  /**
+   * The first step that has an answer ends the request:
+   * 1. A request that is too large, or names two hosts, is refused.
+   * 2. The proxy answers its own paths for every host, so that no redirect or gate keeps out a health check or an ACME challenge.
+   * 3. The host and the path choose the route.
+   * 4. The route may redirect. That comes before its gate, so that no password is asked for over plain HTTP.
+   * 5. The gate may refuse the visitor.
+   * 6. A side is chosen. If there is none, the request waits or is refused.
+   */
   ofRequest(request: IncomingMessage): Destination | OwnAnswer {
     if (isTooLarge(request, this.#limits)) return { status: 431, text: `${limitAnswers(this.#limits).largeRequest}\n` };
     const [, authority, path = "", query = ""] = /^(?:[a-z]+:\/\/([^/?]*))?([^?]*)(.*)/is.exec(request.url ?? "") ?? [];
-    // The instance must not read another host than the one that it was chosen by (RFC 9112, 3.2).
-    const hosts = request.headersDistinct["host"] ?? [];
-    const named = (authority ?? hosts[0])?.toLowerCase();
-    if (hosts.some((host) => host.toLowerCase() !== named)) return { status: 400, text: "the request names two hosts\n" };
-    if (path === healthPath) return { status: 200, text: `${ownAnswers.healthy}\n` };
-    const proof = path.startsWith(challengePath) ? this.#challenges.get(path.slice(challengePath.length)) : undefined;
-    if (proof !== undefined) return { status: 200, text: proof };
-    const name = (request.headers.host ?? "").toLowerCase().split(":", 1).join("").replace(/\.+$/, "");
-    // With a slash at the end of both, a prefix matches only whole segments of the path.
-    const below = `${path}/`;
-    const routeOn = (host: string) => this.#hosts.get(host)?.find(([prefix]) => below.startsWith(prefix));
-    const [, service, route, check] = routeOn(name) ?? routeOn(wildcardOver(name)) ?? routeOn(anyHost) ?? [];
-    if (service === undefined || route === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
+    if (namesTwoHosts(request, authority)) return { status: 400, text: "the request names two hosts\n" };
+
+    const ownAnswer = this.#answerOwnPath(path);
+    if (ownAnswer !== undefined) return ownAnswer;
+
+    const hostName = readHostName(request);
+    const entry = this.#findRoute(hostName, path);
+    if (entry === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
+    const { service, route, check } = entry;
     const stripped = route.stripPrefix && route.path !== "/" ? route.path : "";
     const { proto, address, headers: forwarding } = this.#visitors.of(request, stripped);
-    const origin = redirectOrigin(request, { proto, name, httpsPort: this.#httpsPort }, route);
-    // Null: the route redirects, but the request names no host. Undefined: there is no redirect.
-    if (origin === null) return { status: 400, text: `${limitAnswers(this.#limits).badRequest}\n` };
-    if (origin !== undefined) return { status: redirectStatus, text: "", location: origin + path + query };
-    const refusal = check?.validateRequest(request, { name, path, address });
+
+    const redirect = findRedirect(request, { proto, name: hostName, httpsPort: this.#httpsPort }, route);
+    if (redirect.kind === "lacks-host") return { status: 400, text: `${limitAnswers(this.#limits).badRequest}\n` };
+    if (redirect.kind === "moved") return { status: redirectStatus, text: "", location: redirect.origin + path + query };
+
+    const refusal = check?.validateRequest(request, { name: hostName, path, address });
     if (refusal !== undefined) return refusal;
+
     if (service.isHttp2) return { status: 502, text: `${noHttp2}\n` };
     const url = stripped === "" ? undefined : (path.slice(stripped.length) || "/") + query;
     const destination = chooseSide(request, service);
@@ -173,17 +192,32 @@ export class Router {
       forwarding,
       visitorAddress: address,
       route: service.hasSeveralRoutes ? routeText(route) : undefined,
-      serverName: name,
+      serverName: hostName,
       hidesAuthorization: check?.gate.credentials !== undefined,
       errorPage,
     };
   }
 
+  #answerOwnPath(path: string): OwnAnswer | undefined {
+    if (path === healthPath) return { status: 200, text: `${ownAnswers.healthy}\n` };
+    if (!path.startsWith(challengePath)) return undefined;
+    const proof = this.#challenges.get(path.slice(challengePath.length));
+    return proof === undefined ? undefined : { status: 200, text: proof };
+  }
+
+  /** The host's own routes come first, then those of its wildcard, then those for any host. */
+  #findRoute(hostName: string, path: string): HttpRouteEntry | undefined {
+    // With a slash at the end of both, a prefix matches only whole segments of the path.
+    const below = `${path}/`;
+    const routeOn = (host: string) => this.#hosts.get(host)?.find(({ prefix }) => below.startsWith(prefix));
+    return routeOn(hostName) ?? routeOn(wildcardOver(hostName)) ?? routeOn(anyHost);
+  }
+
   /** Any answer only closes the connection. */
   ofConnection(port: number, client: string): Destination | OwnAnswer {
-    const [service, check] = this.#ports.get(port) ?? [];
-    if (service === undefined || check?.admitsConnection(client) === false) return noInstance;
-    return draw(service, client) ?? this.#hold(service, noInstance);
+    const entry = this.#ports.get(port);
+    if (entry === undefined || entry.check?.admitsConnection(client) === false) return noInstance;
+    return draw(entry.service, client) ?? this.#hold(entry.service, noInstance);
   }
 
   /** Puts the refusal off while the service restarts. The request has no pool yet, so its wait counts for no release. */
@@ -214,17 +248,31 @@ export class Router {
     for (const pool of this.#pools.get(cut.routing)?.values() ?? []) pool.cut(cut);
   }
 
-  traffic = (routings: readonly string[]): readonly ProxyReading[] =>
-    routings.flatMap((routing) =>
+  traffic = (routings: readonly string[]): readonly ProxyReading[] => {
+    // The mark is no routing. A caller adds it to the list to ask for the counts by client and by route too.
+    const isByClient = routings.includes(byClientMark);
+    return routings.flatMap((routing) =>
       [...(this.#pools.get(routing) ?? [])].map(([side, pool]) => ({
         routing,
         side,
         series: pool.series,
         ...pool.traffic,
-        ...(routings.includes(byClientMark) && pool.clients.read()),
+        ...(isByClient && pool.clients.read()),
       })),
     );
+  };
 }
+
+/** The instance must not read another host than the one that it was chosen by (RFC 9112, 3.2). `authority`: that of an absolute URL. */
+function namesTwoHosts(request: IncomingMessage, authority: string | undefined): boolean {
+  const hostHeaders = request.headersDistinct["host"] ?? [];
+  const first = (authority ?? hostHeaders[0])?.toLowerCase();
+  return hostHeaders.some((host) => host.toLowerCase() !== first);
+}
+
+/** The header Host as routes spell it: in lower case, without a port and without dots at its end. */
+const readHostName = ({ headers }: IncomingMessage): string =>
+  (headers.host ?? "").toLowerCase().split(":", 1).join("").replace(/\.+$/, "");
 
 /**
  * A rule that matches a header or cookie decides. Otherwise the side is drawn, and a new visitor of a sticky service gets an id in a cookie.

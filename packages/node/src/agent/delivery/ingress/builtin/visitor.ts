@@ -92,18 +92,24 @@ export class Visitors {
   }
 }
 
-/** Scheme, host and port to redirect to. Undefined: it stays. Null: it would have to move, but names no host. */
-export function redirectOrigin(
+/** `origin`: the scheme, host and port to redirect to. `lacks-host`: the route redirects, but the request names no host to keep. */
+type Redirect = { readonly kind: "none" | "lacks-host" } | { readonly kind: "moved"; readonly origin: string };
+
+const noRedirect: Redirect = { kind: "none" };
+
+export function findRedirect(
   request: IncomingMessage,
   { proto, name, httpsPort }: { readonly proto: string; readonly name: string; readonly httpsPort: number },
   { redirectHttps, redirectHost }: HttpRoute,
-): string | null | undefined {
+): Redirect {
   const isInsecure = redirectHttps === true && proto === "http";
-  if (!isInsecure && (redirectHost ?? name) === name) return undefined;
+  const isOtherHost = redirectHost !== undefined && redirectHost !== name;
+  if (!isInsecure && !isOtherHost) return noRedirect;
   const [, own, port = ""] = /^(.+?)(:\d+)?$/.exec(authorityOf(request) ?? "") ?? [];
   const host = redirectHost ?? own;
-  if (host === undefined) return null;
-  if (!isInsecure) return `${proto}://${host}${port}`;
+  if (host === undefined) return { kind: "lacks-host" };
+  if (!isInsecure) return { kind: "moved", origin: `${proto}://${host}${port}` };
   // A visitor who named no port came by port 80, whatever lies between, and will come by 443.
-  return `https://${host}${port === "" || port === ":80" || httpsPort === 443 ? "" : `:${httpsPort}`}`;
+  const isDefaultPort = port === "" || port === ":80" || httpsPort === 443;
+  return { kind: "moved", origin: isDefaultPort ? `https://${host}` : `https://${host}:${httpsPort}` };
 }
