@@ -7,4 +7,5 @@ export interface NodeRoleView {
   readonly offer: OfferedBundle | string;
 }
 
+/** A node's role and the bundle to install for it, under the node's name. Only that node gets it. */
 export const rolesInView = viewKey<NodeRoleView>("node-role");

@@ -11,6 +11,7 @@ export interface Rke2Membership {
   readonly hasServed?: boolean;
 }
 
+/** A node's part in an RKE2 cluster, under the node's name. Only that node gets it. */
 export const rke2NodesInView = viewKey<Rke2Membership>("rke2-node");
 
 export const rke2SecretPaths = (cluster: string) => ({ server: `rke2/${cluster}/token`, agent: `rke2/${cluster}/agent-token` });

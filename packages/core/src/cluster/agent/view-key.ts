@@ -3,6 +3,7 @@ import type { Profile } from "../../kernel/labels.ts";
 import type { Duty } from "../member/transitions.ts";
 import type { Report } from "./events.ts";
 
+/** A node's profile and duty, under the node's name. Only that node gets it. */
 export const agentsInView = viewKey<OwnView>("agent");
 
 /** The IP addresses from which a node connects to others. Every agent gets them in `broadcast` frames. */
@@ -13,6 +14,7 @@ export interface NodeAddresses {
   readonly sources?: readonly string[];
 }
 
+/** A node's addresses, under the node's name. All agents get them in `broadcast` frames, while private ports may admit nodes. */
 export const nodeAddressesInBroadcast = viewKey<NodeAddresses>("agent");
 
 export interface OwnView extends Profile {

@@ -17,6 +17,7 @@ export interface PortPolicy {
   readonly protectsDisk?: true;
 }
 
+/** The cluster's one port policy, under the id of the cluster's row. All agents get it. */
 export const portPolicyInView = viewKey<PortPolicy>("cluster");
 
 /**

@@ -7,4 +7,5 @@ export interface MemberAddresses {
   readonly publicAgentAddress?: string;
 }
 
+/** The addresses of a member that has not left, under the id of the member's row. All agents get them, to know whom to dial. */
 export const membersInView = viewKey<MemberAddresses>("node");

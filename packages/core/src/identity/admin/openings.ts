@@ -5,7 +5,7 @@ import { theCluster } from "../../cluster/cluster/state.ts";
 import { members } from "../../cluster/member/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { signerPolicyOf } from "../signature/state.ts";
 import { hostAccessOf, isOpenLabel, openLabel } from "./host-access.ts";
@@ -20,19 +20,27 @@ export function findOpenings(world: World): readonly string[] {
   const openings = nodes.flatMap((node) => {
     if (isOpenLabel(world.get(agents, node)?.row.profile.labels)) return `${node} has the label ${openLabel}=yes`;
     const running = world.by(placements, "node", node).flatMap(({ row }) => {
-      const owner = world.get(workloads, row.workload)?.row;
-      const template = row.ended === null ? owner && templateAt(owner, row.revision) : undefined;
-      const access = template && hostAccessOf(template);
-      return access == null ? [] : `${node} still runs ${row.workload}, with ${access}`;
+      const access = findRunningAccess(world, row);
+      return access === null ? [] : `${node} still runs ${row.workload}, with ${access}`;
     });
     return [...new Set(running)];
   });
   return isLocal ? ["the members are processes on one computer, whose workloads can read their keys", ...openings] : openings;
 }
 
+/** The host access of a placement that has not ended. Null if it has none, or if the cluster no longer has its template. */
+function findRunningAccess(world: World, placement: PlacementRow): string | null {
+  if (placement.ended !== null) return null;
+  const workload = world.get(workloads, placement.workload)?.row;
+  if (workload === undefined) return null;
+  const template = templateAt(workload, placement.revision);
+  return template === undefined ? null : hostAccessOf(template);
+}
+
 /**
- * For a name that comes without its role, or from rows that may be stale. A member that is behind lacks the row of a new operator, and a
- * person may have a member's name.
+ * Whether an operator's row shows that `name` is an admin. This is stricter than `isAdmin`, which takes a name without a row for
+ * bootstrap's. Use it for a name that comes without its role, or with rows that may be stale: a member that is behind lacks the row of a
+ * new operator. A member's name never counts, because a person may have the same name.
  */
 export const isAdminOnRecord = (world: World, name: string): boolean =>
   operatorOf(world, name) !== undefined && !isMemberNode(world, name) && isAdmin(world, name);

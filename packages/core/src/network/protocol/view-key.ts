@@ -44,7 +44,9 @@ export interface NetworkAddressView {
   readonly movingTo?: { readonly node: string; readonly index: number };
 }
 
+/** A node's address blocks, keys and tunnel endpoints, under its name. The nodes that watch one of its groups get them. */
 export const networkNodesInView = viewKey<NetworkNodeView>("network-node");
+/** An instance in the private network, under its IP address. The nodes that watch one of its groups get it. */
 export const networkAddressesInView = viewKey<NetworkAddressView>("network-address");
 
 /** The oldest first, so that in a map by slot the newer of two placements remains. */

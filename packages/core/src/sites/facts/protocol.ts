@@ -2,6 +2,7 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { DrbdDevice, DrbdPeer, Unknown } from "./events.ts";
 
+/** The request for a node's facts, under the node's name. Only that node gets it, and its report must quote `contact`. */
 export const factsInView = viewKey<{ readonly contact: number }>("node-facts");
 
 /** An agent reports a reading that is older than this as unknown. */

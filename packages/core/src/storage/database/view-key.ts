@@ -2,6 +2,7 @@ import { viewKey } from "../../kernel/view-key.ts";
 import type { BaseBackup } from "./history.ts";
 import type { DatabaseRow } from "./state.ts";
 
+/** A database and the terms of its log's backup, under its volume's id. The node that has the database gets it. */
 export const databasesInView = viewKey<DatabaseOrder>("database");
 
 /** A database as its node's view has it, under "database/ID". */

@@ -1,6 +1,7 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { VolumeJobRow } from "./state.ts";
 
+/** A job on a volume, such as a backup or a restore, under the job's id. The node that is ordered to run it gets it. */
 export const jobsInView = viewKey<JobOrder>("volume-job");
 
 /** A job as its node's view has it, under "volume-job/ID". */

@@ -6,4 +6,5 @@ export interface PasswordOrder extends Pick<PasswordChangeRow, "volume" | "login
   readonly index: number;
 }
 
+/** The change of a database's passwords, under the change's id. The database's node gets it, until the change has ended. */
 export const passwordChangesInView = viewKey<PasswordOrder>("password-change");

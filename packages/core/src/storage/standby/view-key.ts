@@ -1,6 +1,7 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { StandbyOrder, StandbyReport } from "./order.ts";
 
+/** A database's standby, under its volume's id. The primary's node and the standby's node get it. */
 export const standbysInView = viewKey<StandbyOrder>("standby");
 
 /** Whether these states of an agent say that a database's writes wait for the leader. */

@@ -14,5 +14,7 @@ export interface NameInView {
   readonly tenant: string | null;
 }
 
+/** The names of an application's service, under the service's id. All agents get them in `broadcast` frames. */
 export const serviceNamesInView = viewKey<NameInView>("app-service");
+/** The names of an application's job, under its workload's id. All agents get them in `broadcast` frames. */
 export const jobNamesInView = viewKey<NameInView>("workload");

@@ -19,4 +19,5 @@ export interface LoadOrder {
   readonly release?: { readonly replaces: string; readonly template: Template };
 }
 
+/** What to load for an instance before it moves, under WORKLOAD.SLOT. Only the node that is to run it next gets it. */
 export const successorsInView = viewKey<LoadOrder>("successor");

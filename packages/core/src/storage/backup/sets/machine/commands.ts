@@ -25,10 +25,14 @@ export const openFields = { repository: Repository, tenant: optional(Name) };
 /** These four answer with `{job}`, the job on the volumes that does the work. */
 export const BackUpVm = defineCommand({ ...operator, type: "BackUpVm", id: Instance, fields: {} });
 export const RestoreVm = defineCommand({ ...operator, type: "RestoreVm", id: Instance, fields: restoreFields });
+/** Tests a backup, by default the newest: a node boots a copy of it without a network, checks the guest, and deletes the copy. */
 export const DrillVm = defineCommand({ ...operator, type: "DrillVm", id: Instance, fields: drillFields });
 /** Its id is the name of the new workload. */
 export const RestoreVmAs = defineCommand({ ...operator, type: "RestoreVmAs", id: Name, fields: restoreAsFields });
-/** Declares a stopped workload, by whose volume `answer.volume` jobs can read a repository that no workload names. */
+/**
+ * Makes a repository readable that no workload names. Jobs reach a repository only through a volume, so this declares a stopped
+ * workload that names it. Its id is that workload's name. It answers with `{volume}`, the volume on which to request the jobs.
+ */
 export const OpenVmRepository = defineCommand({ type: "OpenVmRepository", roles: ["operator"], id: Name, fields: openFields });
 
 const SnapshotId = matching(
@@ -39,9 +43,12 @@ const ofSnapshot = { ...operator, id: SnapshotId } as const;
 const Flag = optional(Schema.Boolean);
 
 export const revertFields = { keepDefinition: Flag };
+/** `workload`: the clone's name. `full`: the clone gets a copy of all data, and shares no blocks with its source. */
 export const cloneFields = { workload: Name, keepTpm: Flag, stopped: Flag, full: Flag };
 
-/** Each answers with `{job}`, the job on the volumes that does the work. */
+// Each of the following answers with `{job}`, the job on the volumes that does the work.
+
+/** `isTemplate`: the node prepares the snapshot as a base for clones, so that they are made without a copy of its data. */
 export const TakeVmSnapshot = defineCommand({ ...ofSnapshot, type: "TakeVmSnapshot", fields: { isTemplate: Flag } });
 export const RevertVm = defineCommand({ ...ofSnapshot, type: "RevertVm", fields: revertFields });
 export const CloneVm = defineCommand({ ...ofSnapshot, type: "CloneVm", fields: cloneFields });
