@@ -10,7 +10,7 @@ import { noDriverNamesRule } from "./driver-names.js";
 import { namesNotIdsRule } from "./names.js";
 import { noOldReleasesRule } from "./old-releases.js";
 import { noProgramsInStringsRule, scriptValuesRule } from "./programs.js";
-import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
+import { noOneLetterMembersRule, noPrivateWordsRule, noSelfComparisonRule, oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
 const floors = {
@@ -351,6 +351,7 @@ export default {
     purity: purityRule,
     "deep-effect": deepEffectRule,
     "one-value-a-statement": oneValueAStatementRule,
+    "no-self-comparison": noSelfComparisonRule,
     "no-one-letter-members": noOneLetterMembersRule,
     "no-private-words": noPrivateWordsRule,
   },

@@ -36,6 +36,33 @@ export const oneValueAStatementRule = {
   },
 };
 
+/** Whether `side` is `other` with a part replaced by `wanted ?? part`, as `wanted ?? row.role` and `(own ?? row).role` are for `row.role`. */
+function fallsBackTo(side, other, sourceCode) {
+  if (side.type === "LogicalExpression" && side.operator === "??")
+    return sourceCode.getText(side.right) === sourceCode.getText(other) || fallsBackTo(side.right, other, sourceCode);
+  if (side.type !== "MemberExpression" || other.type !== "MemberExpression") return false;
+  const isSameMember = sourceCode.getText(side.property) === sourceCode.getText(other.property);
+  return isSameMember && fallsBackTo(side.object, other.object, sourceCode);
+}
+
+/** `(count ?? 0) === 0` passes, because a literal reads as the default that it is. */
+export const noSelfComparisonRule = {
+  create(context) {
+    const check = (node, side, other) => {
+      if (other.type === "Literal" || !fallsBackTo(side, other, context.sourceCode)) return;
+      const message = 'a value is compared with itself to mean "any": write `wanted === undefined || value === wanted`';
+      context.report({ node, message });
+    };
+    return {
+      BinaryExpression(node) {
+        if (node.operator !== "===" && node.operator !== "!==") return;
+        check(node, node.left, node.right);
+        check(node, node.right, node.left);
+      },
+    };
+  },
+};
+
 /** Words of our own, each with the word that the field has for it. No declaration and no member may hold one. */
 const fieldWords = new Map([
   ["say", "report"],

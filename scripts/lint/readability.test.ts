@@ -92,6 +92,15 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "accepts results that are awaited together", source: "const [one, two] = await Promise.all([first, second]);" },
     { title: "accepts the start of a spread", source: "const [first] = [...names, fallback];" },
   ],
+  "aether(no-self-comparison)": [
+    { title: "refuses it on the right", source: "use(row.role !== (query.role ?? row.role));", complaint: "with itself" },
+    { title: "refuses it on the left", source: "use((ids.get(name) ?? id) === id);", complaint: "with itself" },
+    { title: "refuses it after other defaults", source: "use((first ?? second ?? node) === node);", complaint: "with itself" },
+    { title: "refuses it for a member", source: "use(agent.boot !== (copy ?? agent).boot);", complaint: "with itself" },
+    { title: "accepts a literal default", source: "use((count ?? 0) === 0);" },
+    { title: "accepts another default", source: "use((wanted ?? usual) === role);" },
+    { title: "accepts another member", source: "use(agent.boot !== (copy ?? agent).formerBoot);" },
+  ],
   "aether(neutral-sites)": [
     {
       title: "refuses a vendor in a name",

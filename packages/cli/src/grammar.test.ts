@@ -72,7 +72,9 @@ describe("the grammar", () => {
   it("gives a common flag the same kind everywhere", () => {
     const kinds = { reason: "text", "dry-run": "switch", limit: "integer", timeout: "duration", detach: "switch", yes: "switch" };
     const expected: Readonly<Record<string, string>> = kinds;
-    expect(names(shown.filter(({ flags }) => flags.some(({ name, kind }) => (expected[name] ?? kind) !== kind)))).toEqual([]);
+    expect(
+      names(shown.filter(({ flags }) => flags.some(({ name, kind }) => expected[name] !== undefined && expected[name] !== kind))),
+    ).toEqual([]);
   });
 
   it.each(["--yes", "-y"])("lets every command take %s", (yes) => {

@@ -12,7 +12,10 @@ export const qualified = (name: string, tenant: string | undefined): string =>
   tenant === undefined || name.endsWith(`@${tenant}`) ? name : `${name}@${tenant}`;
 
 /** Whether the caller may know of a thing of this tenant, or of none. */
-export const sees = (caller: Named, owner: string | null | undefined): boolean => (tenantOf(caller) ?? owner) === owner;
+export function sees(caller: Named, owner: string | null | undefined): boolean {
+  const tenant = tenantOf(caller);
+  return tenant === undefined || tenant === owner;
+}
 
 /** Whether the caller reads only a part of the cluster: that of a tenant, or of the applications to which `world` is confined. */
 export const isConfined = (world: { readonly confinement?: unknown }, caller: Named): boolean =>

@@ -22,7 +22,7 @@ export const namesDomain = ({ spec }: Machine): boolean => (spec.failureDomain ?
 
 /** The labels that a machine wants, with those of the domain unless they contradict. Then it ends the pass if the Machine names the domain. */
 export function labelsWithin(domain: FailureDomain | undefined, wanted: Labels | undefined, machine: Machine): Labels {
-  const fits = Object.entries(domain?.labels ?? {}).every(([key, value]) => (wanted?.[key] ?? value) === value);
+  const fits = Object.entries(domain?.labels ?? {}).every(([key, value]) => wanted?.[key] === undefined || wanted[key] === value);
   if (!fits && namesDomain(machine))
     throw new Interruption(stalled("InvalidSpec", `the labels that it asks for rule out the failure domain ${domain?.name}`));
   return { ...(fits && domain?.labels), ...wanted };

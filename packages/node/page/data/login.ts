@@ -39,7 +39,7 @@ export function takeCallback(): Entrance | null {
   // Without this check a link could sign somebody in as its author, or show them any text.
   if (begun === null || query.get("state") !== begun.state) return fail("this tab did not begin that login");
   // RFC 9207.
-  if ((query.get("iss") ?? begun.issuer) !== begun.issuer) return fail("the answer is from another provider");
+  if (query.has("iss") && query.get("iss") !== begun.issuer) return fail("the answer is from another provider");
   const code = query.get("code");
   if (code === null) return fail(`the provider refused the login: ${query.get("error_description") ?? query.get("error")}`);
   const body: protocol.LoginProof = { code, verifier: begun.verifier, tenant: begun.tenant, application: begun.application };

@@ -60,7 +60,7 @@ function Nodes() {
     const health = query["health"];
     const asked = groupings.filter((by) => by in query);
     const chosen = nodes.filter(
-      (node) => (health ?? node[4]) === node[4] && asked.every((by) => query[by] === groupOf(node, by)),
+      (node) => (health === undefined || node[4] === health) && asked.every((by) => query[by] === groupOf(node, by)),
     );
     const found = matching(chosen, (node) => [...node, roleOf(node[0])]);
     if (order === "health") return worstFirst(found, (node) => node[4]);

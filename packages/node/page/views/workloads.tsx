@@ -64,7 +64,8 @@ function Workloads() {
   const read = useWorld<typeof WorkloadsAnswer.Type>(apiPaths.workloads.list, nouns);
   const { query } = state.place;
   const rows = useMemo(() => {
-    const chosen = read.value?.workloads.filter((one) => (query["state"] ?? one.state) === one.state) ?? [];
+    const wanted = query["state"];
+    const chosen = read.value?.workloads.filter((one) => wanted === undefined || one.state === wanted) ?? [];
     const found = matching(chosen, (one) => [one.name, one.fullName, one.state, one.kind, one.type, one.tenant, one.node]);
     return worstFirst(found, shownState);
   }, [read.value, query]);

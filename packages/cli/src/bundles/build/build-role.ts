@@ -92,7 +92,7 @@ async function buildRole(role: SpecFile, options: BuildOptions, buildInner: (pat
     report(`writing ${file}`);
     const replaced = await withBundle(file, ({ id }) => id).catch(() => undefined);
     const saved = await saveBundle(file, index, options.sign, blobs);
-    if (saved.id !== (replaced ?? saved.id))
+    if (replaced !== undefined && replaced !== saved.id)
       options.warn(`${file} had other content, and hosts that have it refuse this one; if any has, raise bundle_version`);
     if (changes?.length === 0) return saved;
     await writeAtomically(lock.path, text);

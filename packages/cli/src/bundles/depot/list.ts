@@ -13,7 +13,7 @@ export const run: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
     const only = call.args["role"];
     const { index, bundles: all } = await clientOf(api).roleBundles.list();
-    const bundles = all.filter(({ role }) => role === (only ?? role));
+    const bundles = all.filter(({ role }) => only === undefined || role === only);
     if (call.output === "json") shell.out(`${JSON.stringify({ index, bundles })}\n`);
     else if (bundles.length > 0) shell.out(renderTable(columns, bundles, call.output === "wide", shell.columns));
     else shell.err(`no role bundles${only === undefined ? "" : " of this role"}; to add one: aether bundle push FILE\n`);

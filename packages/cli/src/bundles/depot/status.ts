@@ -55,9 +55,10 @@ export async function awaitRole(api: Api, node: string, shell: Shell): Promise<N
 }
 
 async function printList(api: Api, call: Invocation, shell: Shell): Promise<void> {
-  const { index, items: nodes } = await allItems(api, route, { where: { role: call.text("role") } });
+  const role = call.text("role");
+  const { index, items: nodes } = await allItems(api, route, { where: { role } });
   const all = (await allItems(api, removalsRoute, {})).items;
-  const removals = all.filter((one) => isOpen(one) && one.role === (call.text("role") ?? one.role));
+  const removals = all.filter((one) => isOpen(one) && (role === undefined || one.role === role));
   if (call.output !== "json") for (const removal of removals) shell.err(`note: ${formatRemoval(removal)}\n`);
   if (call.output === "json") shell.out(`${JSON.stringify({ index, nodes, removals })}\n`);
   else if (nodes.length > 0) shell.out(renderTable(columns, nodes, call.output === "wide", shell.columns));

@@ -12,7 +12,8 @@ export const endingText = { left: "has left the cluster", revoked: "was revoked"
 export const run = hostCommand(async (host, call, shell) => {
   const status = await askAgent(host.folder.path, { t: "status" });
   const identity = await host.folder.readIdentity();
-  if (identity === null ? status === null : (host.name ?? identity.name) !== identity.name) throw notJoined(host);
+  if (identity === null && status === null) throw notJoined(host);
+  if (identity !== null && host.name !== undefined && host.name !== identity.name) throw notJoined(host);
   const described = describeAgent(host, identity, status);
   const pid = described.state === "stopped" ? await lockHolder(host) : null;
   const shown = pid === null ? described : { ...described, state: "unresponsive" as const, pid };

@@ -7,7 +7,11 @@ export function findForeignResource({ provider, image, gcp, azure }: CloudSettin
     return [image ?? undefined, gcp.network, gcp.subnet].find((name = "") => isOfOtherProject(name, identity));
   if (provider === "azure" && azure.identity === identity) {
     const group = resourceGroupOf(identity) ?? azure.resource_group?.toLowerCase();
-    return [image ?? undefined, azure.subnet, azure.security_group].find((id = "") => (resourceGroupOf(id) ?? group) !== group);
+    const isOfOtherGroup = (id = ""): boolean => {
+      const ownGroup = resourceGroupOf(id);
+      return ownGroup !== undefined && ownGroup !== group;
+    };
+    return [image ?? undefined, azure.subnet, azure.security_group].find(isOfOtherGroup);
   }
   return undefined;
 }

@@ -54,7 +54,8 @@ export async function recoverOnMachines(call: Invocation, shell: Shell, context:
     if (journal?.state !== "ready")
       throw new Failure(exit.rejected, `${name} is being made or destroyed`, "finish that command instead");
     const begun = await readRecoverJournal(folder);
-    if (begun !== null && begun.node !== (call.text("from-member") ?? begun.node)) await refuseHalfRecovered(folder, name);
+    const fromMember = call.text("from-member");
+    if (begun !== null && fromMember !== undefined && fromMember !== begun.node) await refuseHalfRecovered(folder, name);
     if (begun !== null) shell.err(`going on with the recovery of ${name} from ${begun.node} that was begun before\n`);
     // Without the right secret the operator would be locked out of the recovered cluster.
     await openClusterAuthority(journal, folder, shell);

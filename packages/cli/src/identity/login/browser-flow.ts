@@ -58,7 +58,7 @@ function redirectTo(server: Server, state: string, withinMs: number): Promise<{ 
 
 function extractAuthorizationCode(query: URLSearchParams, issuer: string): string {
   // RFC 9207: an `iss` parameter must name the expected provider, which prevents mix-up attacks.
-  if ((query.get("iss") ?? issuer) !== issuer) throw new Failure(exit.failed, "the answer is from another provider", "");
+  if (query.has("iss") && query.get("iss") !== issuer) throw new Failure(exit.failed, "the answer is from another provider", "");
   const code = query.get("code");
   if (code !== null) return code;
   const why = [query.get("error") ?? "it sent no code", query.get("error_description") ?? []].flat().join(": ");

@@ -98,8 +98,8 @@ function chooseLabSize(
   if (old === null) return { machines: machines ?? 1, bond: call.switched("bond"), vlan: vlan ?? null };
   const refusal = (message: string) => new Failure(exit.rejected, message, "to start from scratch, first: aether lab down");
   if ((machines ?? old.machines) < old.machines) throw refusal(`the lab has ${old.machines} machines already`);
-  if ((call.switched("bond") && !old.bond) || (vlan ?? old.vlan) !== old.vlan)
-    throw refusal("the lab exists, with another network");
+  const isOtherVlan = vlan !== undefined && vlan !== old.vlan;
+  if ((call.switched("bond") && !old.bond) || isOtherVlan) throw refusal("the lab exists, with another network");
   return { ...old, machines: machines ?? old.machines };
 }
 

@@ -96,7 +96,8 @@ export class CopyProof {
     if (index < this.#range.from || index > this.#range.to + checkpointWithin) return;
     const key = hash("sha256", canonicalJson(head), "base64");
     const open = this.#open.get(key) ?? { cluster, index, parts: new Map<number, string>() };
-    if ((open.parts.get(part) ?? data) !== data) this.#fault(`entry ${index} is in the copy in two different forms`);
+    if (open.parts.has(part) && open.parts.get(part) !== data)
+      this.#fault(`entry ${index} is in the copy in two different forms`);
     this.#open.set(key, open);
     if (open.parts.set(part, data).size < parts) return;
     this.#open.delete(key);

@@ -108,7 +108,7 @@ export class FakeBalancers {
         const port = Number(of.get("Port"));
         const group = this.#parts.elb.groups.get(of.get("DefaultActions.member.1.TargetGroupArn") ?? "");
         if (group === undefined) throw new Refused(400, "TargetGroupNotFound", "one or more target groups not found");
-        if ((balancer.listeners.get(port) ?? group) !== group)
+        if (balancer.listeners.has(port) && balancer.listeners.get(port) !== group)
           throw new Refused(400, "DuplicateListener", "the port has a listener");
         if (!balancer.listeners.has(port) && balancer.listeners.size >= 50)
           throw new Refused(400, "TooManyListeners", "a load balancer has at most 50 listeners");

@@ -167,7 +167,7 @@ export class FakeVolumes {
     const { attachment } = volume;
     if (attachment === null || this.#happens("locked-machine"))
       throw new Refused(400, "IncorrectState", `${volume.id} is in another state`);
-    if (attachment.instance !== (of.get("InstanceId") ?? attachment.instance))
+    if (of.has("InstanceId") && of.get("InstanceId") !== attachment.instance)
       throw new Refused(400, "InvalidAttachment.NotFound", `${volume.id} is not attached to this instance`);
     const isBusy = of.get("Force") !== "true" && (attachment.state === "busy" || this.#happens("busy-detach"));
     attachment.state = isBusy ? "busy" : "detaching";

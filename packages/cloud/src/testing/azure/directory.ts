@@ -87,7 +87,7 @@ export class FakeDirectory {
     if (request.headers["metadata"] !== "true" || query.get("api-version") !== "2018-02-01") {
       return { status: 400, body: { error: "invalid_request", error_description: "Required metadata header not specified" } };
     }
-    if (principal === undefined || (query.get("client_id") ?? principal.client) !== principal.client) {
+    if (principal === undefined || (query.has("client_id") && query.get("client_id") !== principal.client)) {
       return { status: 400, body: { error: "invalid_request", error_description: "Identity not found" } };
     }
     const token = this.#issue(principal, query.get("resource") ?? "");

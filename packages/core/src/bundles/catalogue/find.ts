@@ -10,7 +10,7 @@ type Found = Stored<RoleBundle>;
 /** The bundles that ROLE, ROLE:VERSION or at least 12 digits of an id stand for, the highest sequence first. */
 export function findBundles(world: World, reference: string): readonly [Found, ...Found[]] | Rejection {
   const [, role = "", version] = /^([^:]*)(?::(.*))?$/s.exec(reference) ?? [];
-  const named = versionsOf(world, role).filter(({ row }) => row.version === (version ?? row.version));
+  const named = versionsOf(world, role).filter(({ row }) => version === undefined || row.version === version);
   const digits = /^(?:sha256:)?([0-9a-f]{12,64})$/.exec(reference)?.[1];
   const byId = digits === undefined ? [] : [...world.all(roleBundles)].filter(({ id }) => hexOf(id).startsWith(digits));
   const [first, ...rest] = named.length > 0 ? named : byId.toSorted((a, b) => (a.id < b.id ? -1 : 1));

@@ -53,7 +53,9 @@ export const nodeRoleRoutes = routeGroup("nodeRoles", "The nodes that have a rol
       tables: [nodeRoles],
       show(rows, node, { query }, world): NodeRoleAnswer | undefined {
         const row = rows.get(nodeRoles, node)?.row;
-        return row === undefined || row.role !== (query.role ?? row.role) ? undefined : show(world, node, row);
+        if (row === undefined) return undefined;
+        const isWanted = query.role === undefined || row.role === query.role;
+        return isWanted ? show(world, node, row) : undefined;
       },
     },
   }),
@@ -71,8 +73,12 @@ export const nodeRoleRoutes = routeGroup("nodeRoles", "The nodes that have a rol
       const found = findBundles(world, payload.reference);
       if ("rejected" in found) return found;
       const [{ id, row }] = found;
+      // A version or an id stands for itself. Only a bare role leaves a choice.
+      if (row.role !== payload.reference) return { id };
       const profile = world.get(agents, payload.node ?? "")?.row.profile ?? changedProfile(defaultProfile, payload);
-      return { id: (row.role === payload.reference ? chooseBundleFor(world, row.role, profile) : null) ?? id };
+      const chosen = chooseBundleFor(world, row.role, profile);
+      // If no bundle would be offered to this host, the answer is the role's bundle with the highest sequence.
+      return { id: chosen ?? id };
     },
   }),
   get: route({

@@ -70,7 +70,7 @@ describe("the repair of the log's time", () => {
       events
         .flatMap(({ fields = [] }) => fields)
         .filter(({ name, isTime }) => isTime && !exempt.has(name))
-        .filter(({ name }) => !timeRules.some((rule) => rule.field === name && (rule.noun ?? noun) === noun))
+        .filter(({ name }) => !timeRules.some((rule) => rule.field === name && (rule.noun === null || rule.noun === noun)))
         .map(({ name }) => `${noun}.${name}`),
     );
     expect(unruled).toEqual([]);

@@ -124,7 +124,7 @@ function isOthers(world: World, { application, tenant }: IdRequest, { kind, name
   const owner = ownerOfVolume(world, volume);
   // A stored volume may have no recorded owner. Its data may be the application's own, and must not be passed by.
   if (owner === null) return false;
-  if (owner === applicationOwner(application)) return (row.keptAs ?? name) !== name;
+  if (owner === applicationOwner(application)) return row.keptAs !== undefined && row.keptAs !== name;
   // A blueprint takes over a job that was declared by itself, once that has been removed.
   return kind === "service" || owner.startsWith(applicationOwner(""));
 }

@@ -141,7 +141,7 @@ function findOwnVolumes(
   return owners
     .flatMap((owner) => world.by(volumes, "workload", owner))
     .filter(({ id, row }) => id.endsWith(`.${name}`) && row.wanted === "kept" && row.used && row.tenant === (tenant ?? null))
-    .filter((volume) => slotOf(volume.id) === (slot ?? slotOf(volume.id)))
+    .filter((volume) => slot === undefined || slotOf(volume.id) === slot)
     .filter((volume) => ownerOfVolume(world, volume) === applicationOwner(application));
 }
 

@@ -79,6 +79,6 @@ export const deploymentTransitions: Readonly<Record<State, Readonly<Partial<Reco
 };
 
 export const allows = (from: State, trigger: Trigger, to?: State): boolean =>
-  deploymentTransitions[from][trigger]?.some((each) => each === (to ?? each)) === true;
+  deploymentTransitions[from][trigger]?.some((each) => to === undefined || each === to) === true;
 
 export const isFinal = (state: State): boolean => Object.keys(deploymentTransitions[state]).length === 0;

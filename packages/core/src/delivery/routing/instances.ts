@@ -10,7 +10,7 @@ export function servingInstances(world: World, workload: string, port?: string):
   return world.by(placements, "workload", workload).flatMap(({ id, row }) => {
     if (!isActive(row) || !isServing(row) || world.get(agents, row.node)?.row.contact === "lost") return [];
     const { host = "", ports = [] } = row.report?.state ?? {};
-    const found = ports.find(({ name }) => name === (port ?? name));
+    const found = ports.find(({ name }) => port === undefined || name === port);
     if (found === undefined || !isIpAddress(host)) return [];
     const address = servedAddressOf(world, { id, row })?.id;
     return [{ id, host, port: found.port, ...(address !== undefined && { address }) }];

@@ -34,7 +34,9 @@ export function passTrial(world: World, node: string, row: PowerRow, now: number
   const { trial } = row;
   if (trial === undefined || row.state !== "done" || now > (trial.until ?? Infinity)) return null;
   const agent = world.get(agents, node)?.row;
-  if (agent?.incarnation !== row.incarnation || (agent.report?.stamp.boot ?? trial.boot) === trial.boot) return null;
+  if (agent?.incarnation !== row.incarnation) return null;
+  const reportedBoot = agent.report?.stamp.boot;
+  if (reportedBoot === undefined || reportedBoot === trial.boot) return null;
   const owner = declaringName(world, node);
   const key = keyOf(world, node);
   if (owner === undefined || key === null || hasPassedReset(world, node, trial.device)) return null;

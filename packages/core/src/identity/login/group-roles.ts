@@ -38,5 +38,7 @@ export function chooseGrant(
 function fits({ role, tenant, scope }: Grant, requested: RequestedGrant): boolean {
   const hasApplication =
     requested.application === undefined || (scope !== undefined && coversApplication(scope, requested.application));
-  return hasApplication && (requested.role ?? role) === role && (requested.tenant ?? tenant) === tenant;
+  const hasRole = requested.role === undefined || requested.role === role;
+  const hasTenant = requested.tenant === undefined || requested.tenant === tenant;
+  return hasApplication && hasRole && hasTenant;
 }

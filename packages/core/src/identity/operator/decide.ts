@@ -64,7 +64,8 @@ export function decideRecord(
   const row = operatorOf(world, id);
   const refused = accessRefusal(id, issue, row, context.at) ?? tenantRefusal(world, id);
   if (refused !== null) return { ...refused, reason: "conflict" };
-  if (issue !== (row?.issue ?? 0) || role !== (row?.role ?? role))
+  const isOtherRole = row !== undefined && row.role !== role;
+  if (issue !== (row?.issue ?? 0) || isOtherRole)
     return reject("conflict", `no certificate number ${issue} was issued to ${role} ${id}`, "see aether operator list");
   if (row?.renews === false) {
     const hint = `an operator can replace it: aether operator revoke ${id}, then ${addAgainLine(id, row)}`;

@@ -166,7 +166,7 @@ function findRoleFault(world: World, node: string, role: string | undefined): st
   const row = world.get(nodeRoles, node)?.row;
   if (role !== undefined && world.get(roleRemovals, node)?.row.role === role) return `the role ${role} is removed from it`;
   if (given === undefined) return null;
-  if (given !== (role ?? given)) return `it has the role ${given}`;
+  if (role !== undefined && role !== given) return `it has the role ${given}`;
   return row?.bundle === null || row?.report?.installed
     ? null
     : `it has yet to install its role; see: aether bundle status ${node}`;

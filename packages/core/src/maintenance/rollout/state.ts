@@ -183,7 +183,7 @@ const conditionsOf = ({ classes, pool, labels }: HostDeployment): number =>
 /** `pool`: the one that the node is in. */
 export const selects = (deployment: HostDeployment, profile: Profile, pool: string): boolean =>
   (deployment.classes.length === 0 || deployment.classes.includes(profile.class)) &&
-  (deployment.pool ?? pool) === pool &&
+  (deployment.pool === undefined || deployment.pool === pool) &&
   hasLabels(profile.labels, deployment.labels);
 
 /** Whether the node is meant to run this artifact, or a rollout of its deployment brings it. Only then may its agent read it. */

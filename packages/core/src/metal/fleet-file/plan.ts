@@ -162,7 +162,9 @@ const resolveBundle = (
   world: World,
   { role, version, digest }: Extract<DeployedSystem, { driver: "bundle" }>,
 ): string | undefined =>
-  versionsOf(world, role).find(({ id, row }) => row.version === (version ?? row.version) && [unpinned, id].includes(digest))?.id;
+  versionsOf(world, role)
+    .filter(({ row }) => version === undefined || row.version === version)
+    .find(({ id }) => [unpinned, id].includes(digest))?.id;
 
 function consentWarnings(consents: readonly Consent[]): readonly string[] {
   const covering = (data: boolean) => consents.filter(({ coversData }) => coversData === data).map(consentText);

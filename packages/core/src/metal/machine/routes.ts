@@ -98,7 +98,8 @@ export const machineRoutes = routeGroup("machines", "Hardware, from its discover
       tables: [machines],
       show: (rows, id, { query, now }, world) => {
         const stored = rows.get(machines, id);
-        if (stored === undefined || stored.row.phase !== (query.phase ?? stored.row.phase)) return undefined;
+        if (stored === undefined) return undefined;
+        if (query.phase !== undefined && query.phase !== stored.row.phase) return undefined;
         // `world` may be newer than the list, and may have lost this machine. So the machine's own row is read from `rows`.
         const shown = showMachine(
           {

@@ -38,7 +38,7 @@ const namedNodesMax = 3;
 export function describeLot(world: World, set: DiskSet, to: string | undefined = set.tie?.node): DiskLot {
   const zone = zoneOfDisk(world, set.first.row);
   const inZone = [...world.by(cloudInstances, "zone", zone), ...world.by(cloudInstances, "agentZone", zone)].map(({ id }) => id);
-  const nodes = inZone.filter((node) => node === (to ?? node) && findCandidate(world, node)?.unavailable === null);
+  const nodes = inZone.filter((node) => (to === undefined || node === to) && findCandidate(world, node)?.unavailable === null);
   const users = listWantedUsers(set).map(({ workload }) => workload);
   const ofUsers = users.flatMap(({ id, row }) => needsIn(world, row.spec, id)).filter((need) => !need.startsWith("driver:"));
   return {

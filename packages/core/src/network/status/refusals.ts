@@ -33,7 +33,7 @@ export function listRefusals(world: World, reader: Reader, filter: RefusalFilter
   const wanted = filter.workload === undefined ? undefined : serviceIdOf(world, filter.workload);
   const isWanted = (id: string): boolean =>
     isOwn(world, reader, id) &&
-    (wanted ?? id) === id &&
+    (wanted === undefined || id === wanted) &&
     (filter.application === undefined || scopedNameOf(world, id)?.application === filter.application);
   return sumRefusals(world)
     .filter(({ caller, callee }) => isWanted(caller) || isWanted(callee))

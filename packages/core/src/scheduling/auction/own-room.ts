@@ -30,7 +30,8 @@ export function findKeptNode(
   const node = ownRoomOf(pending)?.node;
   const replaced = pending.held === undefined ? pending.replaces : world.get(placements, pending.held.row.replaces);
   if (node === undefined || replaced?.row.node !== node || replaced.row.tenant !== spec.tenant) return undefined;
-  if (pending.avoid.includes(node) || (pending.node ?? node) !== node) return undefined;
+  const isTiedElsewhere = pending.node !== undefined && pending.node !== node;
+  if (pending.avoid.includes(node) || isTiedElsewhere) return undefined;
   const candidate = findCandidate(world, node);
   if (candidate === undefined || ineligibility(candidate, spec.constraints) !== null) return undefined;
   return demands.every((demand) => fitsInto(replaced.row.reservation, demand)) ? node : undefined;

@@ -77,7 +77,9 @@ export function mustLeave(world: World, disk: CloudDisk): boolean {
   const set = findDiskSet(world, disk);
   if (set.placements.length > 0) return false;
   if (!isUsable) return set.disks.every(({ row }) => isLetGo(world, row));
-  return (set.tie?.node ?? node) !== node || listWantedUsers(set).some((user) => cannotStartOn(world, user, node));
+  const tiedNode = set.tie?.node;
+  if (tiedNode !== undefined && tiedNode !== node) return true;
+  return listWantedUsers(set).some((user) => cannotStartOn(world, user, node));
 }
 
 export const listWantedUsers = ({ users }: DiskSet): readonly DiskUser[] =>

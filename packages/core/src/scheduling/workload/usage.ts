@@ -44,7 +44,8 @@ export function instancesToMeasure(
 ): readonly InstanceUsageShown[] | Rejection {
   const found = findCandidates(world, caller, only);
   if ("rejected" in found) return found;
-  const own = found.filter(({ row }) => row.ended === null && sees(caller, row.tenant) && row.node === (only.node ?? row.node));
+  const onNode = found.filter(({ row }) => only.node === undefined || row.node === only.node);
+  const own = onNode.filter(({ row }) => row.ended === null && sees(caller, row.tenant));
   if (own.length > instancesMax)
     return reject("invalid", `these are more than ${instancesMax} instances`, "name a workload, or a node with --node");
   return own.map((each) => {

@@ -28,7 +28,7 @@ export function explainDiskDelay(world: World, volume: string, task: JobTask): s
   const isUsable = isUsableOnNode(world, disk);
   if (isUsable && isMounted(disk) && disk.target === undefined) return null;
   // A restore at another node is the way on from a disk that its node cannot mount, or that no node of its zone can take.
-  const namesOtherNode = "node" in task && (task.node ?? disk.node) !== disk.node;
+  const namesOtherNode = "node" in task && task.node !== undefined && task.node !== disk.node;
   const isGivenUp = !needsData(task) && (isUsable ? namesOtherNode && disk.target === undefined : disk.delay !== undefined);
   const name = nameOfVolume(world, volume);
   return isGivenUp ? null : `${name} waits for its cloud disk; see: aether volume show ${name}`;

@@ -55,8 +55,9 @@ export function whyOutOfReach(world: World, disk: CloudDiskRow, node: string): s
   const zone = zoneOfDisk(world, disk);
   if (!hasVendorMachine(world, node) || zoneOfNode(world, node) !== zone) return `it is not in the zone ${zone}`;
   const diskKind = kindOfDisk(world, disk);
-  const nodeKind = machineSizeOf(world, node)?.diskKind ?? diskKind;
-  return nodeKind === (diskKind ?? nodeKind) ? null : `its size takes no disk of the kind ${diskKind}`;
+  const nodeKind = machineSizeOf(world, node)?.diskKind;
+  const mayFit = diskKind === undefined || nodeKind === undefined || nodeKind === diskKind;
+  return mayFit ? null : `its size takes no disk of the kind ${diskKind}`;
 }
 
 /** Whether the node that is to have the disk answers, and can attach it. */

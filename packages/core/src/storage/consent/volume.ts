@@ -35,7 +35,9 @@ export function ownerOfVolume(world: World, volume: Volume): string | null {
 /** For the entry that removes a service, whose row is the last to say which application its volumes are of. */
 export function recordOwner(world: World, service: string, application: string): readonly DomainEvent[] {
   // A volume with another application's record is an earlier one's, which this service has never used.
-  const own = world.by(volumes, "workload", service).filter(({ row }) => (row.keptFor ?? application) === application);
+  const own = world
+    .by(volumes, "workload", service)
+    .filter(({ row }) => row.keptFor === undefined || row.keptFor === application);
   const name = shortNameField(service, shortNameOf(world, service));
   return own.map(({ id }) => VolumeKeptFor.of(id, { application, ...name }));
 }

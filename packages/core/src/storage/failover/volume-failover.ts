@@ -61,7 +61,8 @@ export function estimateLossMs(world: World, { id, row }: Volume, now: number): 
 /** Whether the node is reachable and not proven off. With an incarnation, it must also be that very host. */
 export function isResponding(world: World, node: string, incarnation?: number): boolean {
   const host = findCandidate(world, node)?.incarnation;
-  if (host === undefined || host !== (incarnation ?? host)) return false;
+  if (host === undefined) return false;
+  if (incarnation !== undefined && incarnation !== host) return false;
   return world.get(agents, node)?.row.contact === "reachable" && !isProven(world, node, host);
 }
 

@@ -138,7 +138,7 @@ function nodeRefusal(world: World, { id, row }: Volume, workload: Workload, inst
 }
 
 function orderDetachment(world: World, { id, row }: Volume, instance: string | undefined, unplug: "ask" | "force"): Decision {
-  const isMeant = (name: string | undefined): boolean => name !== undefined && (instance ?? name) === name;
+  const isMeant = (name: string | undefined): boolean => name !== undefined && (instance === undefined || name === instance);
   const generation = currentGeneration(world)?.generation ?? 1;
   const holders = world.by(placements, "disk", id).filter((each) => isMeant(instanceOf(each.id)));
   const orders = holders.flatMap((holder) => {

@@ -254,7 +254,7 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
   const isBackedUp = isBidAnswer(bids[primary]) && !cannotBackUp(bids[primary], backupNeeds);
   const eligible = Object.entries(bids).flatMap(([node, bid]) => {
     const candidate = findCandidate(world, node);
-    if ((nodeOfSet ?? node) !== node) return [];
+    if (nodeOfSet !== undefined && nodeOfSet !== node) return [];
     // A node that has a migration's copy of the volume must not get another.
     if (allCopyHolders(world, volume.id).includes(node)) return [];
     if (node === primary || candidate === undefined || ineligibilityForNew(candidate, constraints, [volume.row]) !== null)

@@ -19,7 +19,8 @@ import { lacksOrigin, unbound, volumes, type Volume } from "./state.ts";
 export function findSnapshot(world: World, { volume, snapshot }: Origin, tenant: string | null) {
   const source = world.get(volumes, volume)?.row;
   const { snapshots, snapshotsOn } = catalogOf(world, volume);
-  if (source?.wanted !== "kept" || source.tenant !== tenant || (snapshotsOn ?? source.node) !== source.node) return undefined;
+  if (source?.wanted !== "kept" || source.tenant !== tenant) return undefined;
+  if (snapshotsOn !== null && snapshotsOn !== source.node) return undefined;
   const found = snapshots.find(({ name }) => name === snapshot);
   return found && { source, sizeBytes: found.sizeBytes ?? source.sizeBytes, isBlank: found.blank === true };
 }

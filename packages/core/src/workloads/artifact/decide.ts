@@ -33,7 +33,7 @@ export const artifactRules = [
     const shown = (tags: readonly Tag[]): readonly string[] => tagsFor(actor, { tags }).map(tagText);
     const all = world.get(artifacts, id)?.row.tags ?? [];
     // Of the tags that the caller may see, the named one is deleted, or all if none is named.
-    const deleted = all.filter((one) => shown([one]).some((text) => text === (tag ?? text)));
+    const deleted = all.filter((one) => shown([one]).some((text) => tag === undefined || text === tag));
     if (deleted.length === 0) return noArtifact(tag ?? id);
     const left = all.filter((one) => !deleted.includes(one));
     const [user, ...more] = findUsers(world, id, actor);

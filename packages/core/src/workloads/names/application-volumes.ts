@@ -22,7 +22,8 @@ export const hasApplicationSlot = (id: string): boolean => id.split(".")[1] === 
 /** `shop/uploads`, or `uploads` in every application. */
 export function findApplicationVolumes(world: World, caller: Caller, text: string): readonly NameMatch[] {
   const { application, name } = splitFullName(text);
-  const isMeant = ({ row }: Volume): boolean => sees(caller, row.tenant) && row.keptFor === (application ?? row.keptFor);
+  const isMeant = ({ row }: Volume): boolean =>
+    sees(caller, row.tenant) && (application === undefined || row.keptFor === application);
   const existing = world.by(volumes, "shortName", name).filter(isMeant);
   if (existing.length === 0 && application !== undefined) return findMounted(world, caller, application, name);
   const matches = existing.map(({ id, row }) => ({ id, fullName: joinFullName(row.keptFor ?? "", name) }));

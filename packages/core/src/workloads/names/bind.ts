@@ -199,7 +199,8 @@ function findClash(all: readonly NameBinding[], { application }: Scope): string 
     if (same !== undefined) return `${same.written} and ${written} in uses are the same service`;
     const namesake = others.find((other) => other.written.replace("/", "-") === seen);
     if (namesake !== undefined) return `${namesake.written} and ${written} in uses would both be known as ${seen}`;
-    if ((application?.ids.get(seen) ?? id) !== id) return `${written} would be known as ${seen}, which is the application's own`;
+    const ownId = application?.ids.get(seen);
+    if (ownId !== undefined && ownId !== id) return `${written} would be known as ${seen}, which is the application's own`;
   }
   return undefined;
 }

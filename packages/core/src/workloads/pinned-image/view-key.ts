@@ -1,4 +1,4 @@
 import { viewKey } from "../../kernel/view-key.ts";
 
-/** An image that a node keeps if it has it, under a hash of its reference. All agents get it. */
+/** An image that a node keeps if it has it, under a hash of its tenant and its reference. All agents get it. */
 export const keptImagesInView = viewKey<{ readonly digest: string }>("pinned-image");

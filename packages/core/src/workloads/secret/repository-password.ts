@@ -83,7 +83,9 @@ function formerPasswordRefusal(world: World, path: string): Rejection | null {
   const namesAnother = (volume: string): boolean => {
     const workload = world.get(volumes, volume)?.row.workload ?? (isStandalone(volume) ? "" : workloadOf(volume));
     const spec = world.get(workloads, workload)?.row.spec;
-    return !usesClusterStorage(world, spec) && (findPasswordPath(world, spec) ?? path) !== path;
+    if (usesClusterStorage(world, spec)) return false;
+    const namedPath = findPasswordPath(world, spec);
+    return namedPath !== null && namedPath !== path;
   };
   if (!listOpenedVolumes(world, path).some(namesAnother)) return null;
   return reject(

@@ -10,7 +10,8 @@ import { servicePolicies } from "../../metal/objects/state.ts";
 export function underPolicies(world: World, given: WorkloadSpec): WorkloadSpec | Rejection {
   let spec = given;
   for (const { id, row } of [...world.all(servicePolicies)].toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
-    if (!hasLabels(spec.labels, row.workloads) || (row.tenant ?? spec.tenant) !== spec.tenant) continue;
+    const isForOtherTenant = row.tenant !== undefined && row.tenant !== spec.tenant;
+    if (!hasLabels(spec.labels, row.workloads) || isForOtherTenant) continue;
     const next = under(row, spec);
     if (typeof next === "string")
       return reject(

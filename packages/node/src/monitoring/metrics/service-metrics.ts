@@ -24,7 +24,8 @@ export function serviceMetrics(
   { hasInstances, tenant, application }: Selection,
 ): readonly Metric[] {
   const selected = all.filter(
-    ({ labels }) => labels.tenant === (tenant ?? labels.tenant) && labels.application === (application ?? labels.application),
+    ({ labels }) =>
+      (tenant === undefined || labels.tenant === tenant) && (application === undefined || labels.application === application),
   );
   const services = selected.slice(0, seriesLimits.services).map((figures) => ({ labels: figures.labels, figures }));
   const instances = hasInstances ? selected.flatMap(listInstances) : [];

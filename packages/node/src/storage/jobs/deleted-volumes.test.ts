@@ -38,7 +38,9 @@ async function deleteBlog() {
 }
 
 const bringsVolumeBack = ({ world }: Site, backup: ReturnType<typeof backUp>, only?: string): boolean =>
-  planRestore(registry, world, backup, (noun) => noun === (only ?? noun)).things.some((thing) => thing.noun === volumes.name);
+  planRestore(registry, world, backup, (noun) => only === undefined || noun === only).things.some(
+    (thing) => thing.noun === volumes.name,
+  );
 
 it("a restore of the cluster leaves a deleted volume deleted, unless it is asked for by name", async () => {
   const { site, removed } = await deleteBlog();

@@ -33,7 +33,9 @@ export async function advanceUpload(
   const { parts, folder } = service;
   const { bytes, tag, proof } = given;
   const tenant = tenantOf(caller);
-  if (tenant !== undefined && (tag === undefined || (tenantOf(tag) ?? tenant) !== tenant))
+  const namedTenant = tag && tenantOf(tag);
+  const namesOtherTenant = namedTenant !== undefined && namedTenant !== tenant;
+  if (tenant !== undefined && (tag === undefined || namesOtherTenant))
     return reject("forbidden", `you may upload only under a name of tenant ${tenant}`, "give a name without @");
   const at = await readPoint(parts, "linearizable");
   if (typeof at !== "number") return at;

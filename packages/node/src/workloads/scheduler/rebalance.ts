@@ -33,7 +33,7 @@ export async function planRebalance(
     return node?.unavailable === null &&
       node.isOnTrial !== true &&
       whyNoNewWork(node) === null &&
-      node.pool === (pool ?? node.pool) &&
+      (pool === undefined || node.pool === pool) &&
       staleRouterTo(world, id) === undefined
       ? id
       : [];

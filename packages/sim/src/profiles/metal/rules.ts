@@ -126,7 +126,8 @@ export class MachineRules {
     if (type === "MachineCommissioned" || type === "MachinePlanned") {
       story.node = event.assignment.node;
       for (const what of [event.assignment.node, event.assignment.address ?? id]) {
-        hold((this.#owners.get(what) ?? id) === id, "names and addresses are given once", () => `${what} to ${id}`);
+        const owner = this.#owners.get(what);
+        hold(owner === undefined || owner === id, "names and addresses are given once", () => `${what} to ${id}`);
         this.#owners.set(what, id);
       }
     }

@@ -97,7 +97,7 @@ export class NetworkRules {
         hold(isCalleeRight && isCallerRight, "both ends of a packet are the workloads that the other takes them for", what);
         this.#scene.count(caller === "entrance" ? "arrivals.ofEntrances" : "arrivals");
         if (arrival.isRelayed) this.#scene.count("arrivals.relayed");
-        if (caller !== "entrance" && (caller.spec.tenant ?? callee.spec.tenant) !== callee.spec.tenant)
+        if (caller !== "entrance" && caller.spec.tenant !== undefined && caller.spec.tenant !== callee.spec.tenant)
           this.#scene.count("arrivals.byGrant");
       }
     }

@@ -132,7 +132,7 @@ export class StorageHost implements DrbdHost {
     for (let tries = 0; tries < 120; tries++) {
       await wait(tries === 0 ? 5 : 500);
       const { drbd, holders, used } = followers.orderOf(id) ?? {};
-      if ((holders?.primary ?? name) !== name) throw new Error(`the volume ${id} is on ${holders?.primary} now`);
+      if (holders !== undefined && holders.primary !== name) throw new Error(`the volume ${id} is on ${holders?.primary} now`);
       if (drbd !== undefined && followers.of(id).isOpen) return;
       if (drbd !== undefined) continue;
       if (used !== true) resource.disk ??= { writes: [], isWhole: true, isRotten: false, wasVerified: true };

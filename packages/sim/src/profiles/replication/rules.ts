@@ -39,7 +39,8 @@ export class ReplicationRules {
   hostOf({ drbd }: VolumeRow, node: string): StorageHost | undefined {
     const agent = this.#scene.rows.get(agents, node)?.row;
     const copy = drbd?.copies.find((each) => each.node === node);
-    if (agent === undefined || agent.left || agent.revoked || agent.incarnation !== (copy ?? agent).incarnation) return undefined;
+    if (agent === undefined || agent.left || agent.revoked) return undefined;
+    if (copy !== undefined && copy.incarnation !== agent.incarnation) return undefined;
     return this.#hosts.find(({ machine }) => machine.simHost.key === agent.key);
   }
 

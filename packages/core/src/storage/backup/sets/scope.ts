@@ -66,7 +66,9 @@ export interface KnownSet<Part = Backup> {
 }
 
 export const servicesOf = (world: World, { application, service }: Scope): readonly Service[] =>
-  world.by(services, "application", application).filter(({ id, row }) => !row.removing && id === (service ?? id));
+  world
+    .by(services, "application", application)
+    .filter(({ id, row }) => !row.removing && (service === undefined || id === service));
 
 /** A snapshot needs no repository, so it also has the volumes that no backup policy covers. */
 export const listSnapshotMembers = (world: World, scope: Scope): Membership => listMembers(world, scope, hasFiles);

@@ -173,7 +173,7 @@ export class Launch {
     const bundle = installed ?? unfinished?.beginning.bundle;
     if (bundle === undefined) return { outcome: "unchanged", steps: [] };
     this.#bundle = nameBundle(bundle);
-    if (bundle.index.role !== (this.#options.role ?? bundle.index.role))
+    if (this.#options.role !== undefined && this.#options.role !== bundle.index.role)
       throw new LauncherFault("role", `this host has the role ${bundle.index.role}, not ${this.#options.role}`, "");
     const isResumed = unfinished?.beginning.verb === "remove";
     this.#emit({ type: "started", verb: "remove", bundle: this.#bundle, isResumed });

@@ -62,7 +62,8 @@ export class ApplicationNames {
 
   /** Whether the id, written as a name in this scope, means another service or none. Then only its full name leads to it. */
   isShadowed(scope: string | undefined, id: string): boolean {
-    return (this.#findId(scope, id) ?? id) !== id || this.#isOfOtherCopy(scope, id);
+    const meantId = this.#findId(scope, id);
+    return (meantId !== undefined && meantId !== id) || this.#isOfOtherCopy(scope, id);
   }
 
   #findId(scope: string | undefined, name: string): string | undefined {

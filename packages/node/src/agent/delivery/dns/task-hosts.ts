@@ -41,7 +41,10 @@ export function listOwnHosts(task: Task, names: ApplicationNames): Readonly<Reco
   if (network === undefined || scope === undefined || !isComposeService(task)) return {};
   const own = [...names.shortNamesOf(scope).slice(-1), ...(template.container?.peerNames ?? [])];
   // A link may give one of these names to another service.
-  const isFree = (name: string): boolean => name !== "localhost" && (template.hostAliases?.[name] ?? scope) === scope;
+  const isFree = (name: string): boolean => {
+    const linked = template.hostAliases?.[name];
+    return name !== "localhost" && (linked === undefined || linked === scope);
+  };
   return Object.fromEntries(own.filter(isFree).map((name) => [name, network.address]));
 }
 

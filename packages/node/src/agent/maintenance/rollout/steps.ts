@@ -225,7 +225,7 @@ class Steps {
     await this.#ports.timer.endCommands();
     if ((await this.#driver.revert(this.#order, this.#call)) === "needs-reboot") {
       // Never twice: a host that comes back in the new system would reboot for ever.
-      if ((revertBoot ?? this.#ports.boot) !== this.#ports.boot)
+      if (revertBoot !== undefined && revertBoot !== this.#ports.boot)
         return { ...failed("a reboot has not brought the old system"), evidence };
       await this.#note.update({ revertBoot: this.#ports.boot });
       return { ...(await this.#reboot("it reboots into the old system")), evidence };

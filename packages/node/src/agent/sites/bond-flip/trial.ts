@@ -208,8 +208,9 @@ export class Trial {
     for (let left = 4; left > 0; left--) this.#announce();
     await this.#retry(async () => {
       const isMode = async () => (await this.#ports.readBond())?.mode === mode;
+      const hasSetOtherMode = () => this.#setMode !== null && this.#setMode !== mode;
       // A change that has failed half-way leaves the mode, and may have taken the ports.
-      if (hasTried && (!(await isMode()) || (this.#setMode ?? mode) !== mode)) await this.#switch(mode);
+      if (hasTried && (!(await isMode()) || hasSetOtherMode())) await this.#switch(mode);
       if (hasTried && !(await isMode())) throw new Error(`${order.bond} does not take the mode ${mode}`);
       if (isFlipped || (hasTried && order.role === "coordinator"))
         for (const { path, before, after } of files) await this.#ports.writeFile(path, isFlipped ? after : before);

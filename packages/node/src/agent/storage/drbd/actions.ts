@@ -8,6 +8,7 @@
  */
 import { isAwaited, mayConnect, type CopyOrder, type DrbdOrder } from "@aether/core/internal/storage/drbd/order";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { isPrimaryOn } from "@aether/core/internal/storage/volume/view-key";
 import type { Action, Connection, DeviceState, Settings } from "./device.ts";
 
 /** What the follower remembers. A new agent starts without it, and repeats the work. */
@@ -40,7 +41,7 @@ export const otherCopies = ({ node, order }: Situation): readonly CopyOrder[] =>
 export const connectionTo = ({ state }: Situation, { slot }: CopyOrder): Connection | undefined =>
   state?.connections.find((each) => each.slot === slot);
 
-const isWriter = ({ node, order }: Situation): boolean => (order.holders?.primary ?? node) === node;
+const isWriter = ({ node, order }: Situation): boolean => isPrimaryOn(order.holders, node);
 export const mayBePrimary = (at: Situation): boolean =>
   isWriter(at) ? at.order.drbd?.handover == null : at.order.drbd?.secondPrimary === at.node;
 

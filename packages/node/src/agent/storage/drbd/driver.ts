@@ -2,6 +2,7 @@
 import { resourcePrefix } from "@aether/core/internal/storage/drbd/order";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { waitUntil } from "@aether/system/internal/wait";
+import { isPrimaryOn } from "@aether/core/internal/storage/volume/view-key";
 import { splitBrainIn, type DrbdEvent } from "../../../host/drbd.ts";
 import type { Orders } from "../../ports.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
@@ -152,7 +153,7 @@ export class DrbdDriver implements DiskDriver {
     const promoteIfAlone = async (): Promise<boolean> => {
       const { drbd, holders } = this.followers.orderOf(id) ?? {};
       if (drbd !== undefined) return false;
-      if ((holders?.primary ?? this.#node) !== this.#node) throw new Error(`the volume ${id} is on ${holders?.primary} now`);
+      if (!isPrimaryOn(holders, this.#node)) throw new Error(`the volume ${id} is on ${holders?.primary} now`);
       return device.promoteOnlyCopy(wanted).then(() => true);
     };
     const isPromoted = async (): Promise<boolean> => (await follower.exclusively(promoteIfAlone)) || follower.isOpen;

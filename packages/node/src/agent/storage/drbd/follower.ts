@@ -77,7 +77,7 @@ export class Follower {
   /** Null: with its only peer. */
   noteSplitBrain(slot: number | null): void {
     const peers = this.#seen === undefined ? [] : otherCopies(this.#seen).filter(({ state }) => state !== "leaving");
-    for (const peer of peers) if ((slot ?? peer.slot) === peer.slot) this.#memory.splitBrains.add(peer.slot);
+    for (const peer of peers) if (slot === null || slot === peer.slot) this.#memory.splitBrains.add(peer.slot);
     this.wake();
   }
 

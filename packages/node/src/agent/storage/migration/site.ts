@@ -3,7 +3,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/migration/volume/protocol";
-import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
+import { isPrimaryOn, volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { isSamePlace, isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { listFolder } from "@aether/system/internal/durable-file";
 import { runTool } from "../../workloads/runtime/tool.ts";
@@ -184,7 +184,7 @@ export class Site {
     const { node, dataDir } = this.#sources;
     if (!(await this.has(this.#role === "source" ? "closed" : "filling"))) return;
     const order = volumesInView.get(this.#sources.view(), id);
-    const bound = (order?.holders?.primary ?? node) === node ? order : undefined;
+    const bound = isPrimaryOn(order?.holders, node) ? order : undefined;
     if (bound !== undefined && isSamePlace(bound, this.#storage)) return this.setClosed(false);
     const deletion = this.#conversion.sharesFolder ? this.#conversion.deleteOwnData() : disks.delete(id);
     await (this.#sources.faults?.watch("delete", id, deletion) ?? deletion);

@@ -98,7 +98,7 @@ export class Source extends Side {
     const step = (): Promise<void> => {
       const { node, endpoint } = this.move.target;
       if (endpoint === null) return this.until(() => this.move.target.endpoint, signal).then(step);
-      const isSame = (): boolean => (this.move.target.endpoint ?? endpoint).port === endpoint.port;
+      const isSame = (): boolean => this.move.target.endpoint === null || this.move.target.endpoint.port === endpoint.port;
       return this.while(isSame, work, signal).catch((error: unknown) => {
         throw isSame() ? error : new Unreachable(`the agent of ${node} has restarted`);
       });

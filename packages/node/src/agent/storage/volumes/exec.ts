@@ -3,7 +3,7 @@ import { stat } from "node:fs/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
-import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
+import { isPrimaryOn, volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
 import { isGeneratedId } from "../../workloads/runtime/confinement.ts";
 import { execute } from "../../workloads/runtime/execution.ts";
@@ -24,8 +24,7 @@ export async function execInVolume(
   command: readonly string[],
 ): Promise<Execution> {
   const order = volumesInView.get(view(), id);
-  if (order?.wanted !== "kept" || (order.holders?.primary ?? node) !== node)
-    throw new Error(`the volume ${id} is not on ${node}`);
+  if (order?.wanted !== "kept" || !isPrimaryOn(order.holders, node)) throw new Error(`the volume ${id} is not on ${node}`);
   if (setsOwners === true && process.getuid?.() !== 0)
     throw new Error(
       `the agent of ${node} does not run as root, so it cannot keep the files' owners; see: aether workload cp --help`,

@@ -14,7 +14,7 @@ import {
   type VolumeUse,
 } from "@aether/core/internal/workloads/spec/storage";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
-import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
+import { isPrimaryOn, volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
 import { ownAccountOf } from "../../workloads/runtime/confinement.ts";
@@ -167,8 +167,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const notes = new DataNotes({ place, files });
   if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
   // After a recovery a placement from before a promotion can come back.
-  if ((order?.holders?.primary ?? sources.node) !== sources.node)
-    throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
+  if (!isPrimaryOn(order?.holders, sources.node)) throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
   // On its own disk a node has the data of a used volume, whatever an older note says: a promotion may have brought it.
   if (hasData && (order?.used !== true || isShared(entry.driver)))
     await refuseForeignData(notes, id, tenant, (tenant !== null || isStandalone(id)) && order?.used === false);

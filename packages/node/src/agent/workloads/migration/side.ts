@@ -1,6 +1,6 @@
 /** What the source and the target of a migration have in common: one attempt, the log's decision, and the work that follows from it. */
 import type { MigrationReceipt, MigrationView } from "@aether/core/internal/migration/vm/protocol";
-import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
+import { isPrimaryOn, volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { Orders } from "../../ports.ts";
 import type { TaskRecord } from "../tasks/ports.ts";
@@ -101,7 +101,7 @@ export abstract class Side {
     await this.until(() => !this.record?.task && this.record?.report.phase !== "starting");
     for (const volume of this.view?.volumes ?? []) {
       const order = volumesInView.get(this.orders.view, volume.id);
-      if (order === undefined || (order.holders?.primary ?? this.ports.node) !== this.ports.node) await drop(volume.id, volume);
+      if (order === undefined || !isPrimaryOn(order.holders, this.ports.node)) await drop(volume.id, volume);
     }
   }
 

@@ -41,7 +41,9 @@ export function isAlive(id: ProcessId | null): boolean {
 
 /** The kernel gives no new process the number of a group that has members. So another process with that number means that the group is gone. */
 export function signalGroup(leader: ProcessId | null, signal: NodeJS.Signals | StopSignal): void {
-  if (leader !== null && (processOf(leader.pid) ?? leader).start === leader.start) sendSignal(-leader.pid, signal);
+  if (leader === null) return;
+  const current = processOf(leader.pid);
+  if (current === null || current.start === leader.start) sendSignal(-leader.pid, signal);
 }
 
 export function sendSignal(target: number, signal: NodeJS.Signals | StopSignal): void {

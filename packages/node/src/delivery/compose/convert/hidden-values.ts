@@ -132,7 +132,7 @@ function replace(c: Conversion, whole: string, parts: readonly Hidden[], escape 
 /** Returns the secret's name. Several values of one name, such as the words of one variable, are numbered. */
 function register(c: Conversion, secret: WantedSecret, text: string): string {
   let { name } = secret;
-  for (let number = 2; (c.values.get(name) ?? text) !== text; number++) name = `${secret.name}.${number}`;
+  for (let number = 2; c.values.has(name) && c.values.get(name) !== text; number++) name = `${secret.name}.${number}`;
   c.secrets.set(name, { ...secret, name });
   c.values.set(name, text);
   return name;

@@ -77,7 +77,7 @@ export class AgentRules {
     for (const thing of running.filter(isSingleton)) {
       const second = others.find(({ jobs }) => jobs.running.includes(thing));
       hold(second === undefined, "no singleton runs twice", () => `${thing} on ${simHost.label} and ${second?.label}`);
-      if ((this.#ranOn.get(thing) ?? simHost) !== simHost) this.#scene.count("movedSingletons");
+      if (this.#ranOn.has(thing) && this.#ranOn.get(thing) !== simHost) this.#scene.count("movedSingletons");
       this.#ranOn.set(thing, simHost);
     }
     if (mayRunSingletons) {

@@ -2,6 +2,7 @@
 import { jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { StandbyReport } from "@aether/core/internal/storage/standby/order";
 import { standbysInView } from "@aether/core/internal/storage/standby/view-key";
+import { isPrimaryOn } from "@aether/core/internal/storage/volume/view-key";
 import type { Orders } from "../../../ports.ts";
 import { volumesOf } from "../../../workloads/tasks/view.ts";
 import type { Mount } from "../ports.ts";
@@ -37,7 +38,7 @@ export class Standbys {
     for (const volume of new Set([...orders.keys(), ...formerly, ...this.#primaries.keys(), ...this.#followers.keys()])) {
       const { wanted, holders } = volumes.get(volume) ?? {};
       const order = orders.get(volume);
-      const isPrimary = wanted === "kept" && (order?.primary.node ?? holders?.primary ?? node) === node;
+      const isPrimary = wanted === "kept" && (order === undefined ? isPrimaryOn(holders, node) : order.primary.node === node);
       if (!isPrimary || this.#primaries.get(volume)?.isDone === true) this.#endPrimary(volume);
       const primary = this.#primaries.get(volume);
       if (primary !== undefined) primary.obey(order);
