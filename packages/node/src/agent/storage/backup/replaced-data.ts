@@ -4,7 +4,7 @@ import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { hasSnapshot, refuseOverfill, slow } from "../drivers/content.ts";
-import { FolderContent, scratchFolder } from "../drivers/folder-content.ts";
+import { FolderContent, isFolder, scratchFolder } from "../drivers/folder-content.ts";
 import { imageIn } from "../drivers/qcow2.ts";
 import { writtenBy, type Job, type JobVolume } from "./job.ts";
 import { isImage } from "@aether/core/internal/workloads/spec/drivers";
@@ -77,9 +77,15 @@ async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume): Pro
 /** The bytes that the swap still takes of the pool. An image or a dataset that has snapshots is overwritten with a copy of its stage. */
 async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume, withNewSnapshot = false): Promise<number> {
   const { task } = job.order;
-  if (isImage(disk.driver)) return measureFolder(scratchFolder(await job.on(disk).place()));
+  if (isImage(disk.driver)) return measureImageSwap(await job.on(disk).place());
   if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name, withNewSnapshot)) ?? 0;
   return (await driver.measureSwap?.(disk.volume, withNewSnapshot)) ?? 0;
+}
+
+/** The rollback of one volume is staged only after the instance has stopped. Its stage, and the copy of that, are at most the image's size. */
+async function measureImageSwap(place: string): Promise<number> {
+  const stage = scratchFolder(place);
+  return (await isFolder(stage)) ? measureFolder(stage) : 2 * (await measureFolder(place));
 }
 
 const measureFolder = async (folder: string): Promise<number> =>
