@@ -1,4 +1,5 @@
 /** Structural schemas, which are the part of OpenAPI that a CRD may have. */
+import { isDeepStrictEqual } from "node:util";
 import * as Schema from "effect/Schema";
 import type { Key, Keys } from "@aether/core/internal/workloads/file/schema";
 import { demandsOfKey } from "./value-rules.ts";
@@ -65,6 +66,8 @@ function structural(json: Json): Json {
   const { anyOf, items, additionalProperties, type = "string" } = json as Readonly<Record<string, Json | undefined>>;
   if (Array.isArray(anyOf)) {
     const [first = {}] = anyOf as readonly Json[];
+    // Such as a time, or false for none. A field without a type takes both.
+    if (isDeepStrictEqual(first["enum"], [false])) return { "x-kubernetes-preserve-unknown-fields": true };
     if (first["type"] === "number")
       return { anyOf: [{ type: "integer" }, { type: "string" }], "x-kubernetes-int-or-string": true };
     return first["type"] === "string" ? { type: "string" } : structural(first);

@@ -38,8 +38,9 @@ export const demand = ({ pattern, expected }: ValueForm) => ({
 /** The same for a key of a workload file. Empty for a key whose schema says enough, or that only the operator can check. */
 export function demandsOfKey(key: Key): object {
   const form = findForm(key);
-  if (form === undefined) return {};
-  const takesNone = form !== forms.name && Schema.decodeUnknownOption(key.schema)("none")._tag === "Some";
+  // The server compiles a rule only for a field of one type.
+  if (form === undefined || accepts(key, false)) return {};
+  const takesNone = form !== forms.name && accepts(key, "none");
   // A text with a reference, such as one to a variable with a default, has its form only after the reader has filled that in.
   const pattern = [form.pattern, ...(takesNone ? ["none"] : []), String.raw`.*\x24\{.*`].join("|");
   const demands = demand({ pattern, expected: takesNone ? `${form.expected}, or none` : form.expected });
@@ -51,6 +52,8 @@ export function demandsOfKey(key: Key): object {
     })),
   };
 }
+
+const accepts = ({ schema }: Key, value: unknown): boolean => Schema.decodeUnknownOption(schema)(value)._tag === "Some";
 
 function findForm({ remedy, rule }: Key): ValueForm | undefined {
   if (remedy === sizeRemedy) return forms.size;
