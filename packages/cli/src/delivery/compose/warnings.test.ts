@@ -31,7 +31,8 @@ const planWeb = (keys: string) =>
 it("the handbook's project gets no warning, and the plan that the handbook shows", async () => {
   const page = readFileSync(join(import.meta.dirname, "../../../../../docs/handbook/compose.md"), "utf8");
   const [, compose = ""] = /```yaml\n(.*?)```/s.exec(page) ?? [];
-  const [, shown] = /--dry-run\n(web\n.*?)…/s.exec(page) ?? [];
+  // Only a registry tells the image's processor.
+  const [, shown] = /--dry-run\n(web\n.*?)…/s.exec(page.replace(/^ {2}placing .*\n/m, "")) ?? [];
   const { warnings, text } = await plan(compose, { ".env": "DB_PASS=hush" });
   expect(warnings).toEqual([]);
   expect(text.slice(0, shown?.length)).toBe(shown);
