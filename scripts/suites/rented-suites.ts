@@ -179,6 +179,21 @@ export const rentedSuites: readonly Suite[] = [
     covers: [...domains("storage"), "packages/node/src/agent/workloads/runtime", "docs/guides/storage/database-care.md"],
   },
   {
+    name: "handbook",
+    about: "the handbook's commands on rented servers: the shop with its data, and servers that are added, moved and lost",
+    cost: "alone",
+    image: "rented",
+    process: ["shop", "servers"].map((story) => `packages/cli/src/journey/handbook/${story}.process.test.ts`),
+    covers: ["docs/handbook", "docs/runbooks", "packages/cli/src/journey/handbook"],
+  },
+  {
+    name: "handbook-local",
+    about: "the handbook's other commands, on local clusters and at a fake vendor, and its ways to install",
+    image: "hosts",
+    process: ["packages/cli/src/journey/handbook", "packaging/install-page.process.test.ts"],
+    covers: ["docs/start", "docs/handbook", "docs/runbooks", "packages/cli/src/journey/handbook"],
+  },
+  {
     name: "rented-tenants",
     about: "a cluster file of only a name and three addresses keeps a stranger and one tenant away from another tenant",
     cost: "alone",

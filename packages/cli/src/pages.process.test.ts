@@ -1,28 +1,16 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
+import { localPages } from "./testing/local-pages.ts";
+import { docsFolder } from "./testing/manual-page.ts";
 import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";
-
-const docs = join(import.meta.dirname, "../../../docs");
-/** These have no transcript. */
-const untyped = ["README.md", "rollout-stopped.md", "bond-flip.md", "clock-ahead.md"];
-const runbooks = readdirSync(join(docs, "runbooks")).filter((name) => name.endsWith(".md") && !untyped.includes(name));
-const pages = [
-  "start/getting-started.md",
-  "guides/cluster/backup.md",
-  "reference/events.md",
-  "handbook/operators.md",
-  "guides/cluster/settings.md",
-  "guides/workloads/workloads.md",
-  ...runbooks.map((name) => `runbooks/${name}`),
-].toSorted();
 
 /** Typed lines may be long apart, and a backup that came by itself in between would be the newest one. */
 const writeDefaultFile = `rm cluster.toml && aether cluster init --name local && sed -i '/^.backup.$/a debounce = "1h"' cluster.toml`;
 
-describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
-  const text = readFileSync(join(docs, page), "utf8");
+describe.each(localPages)("docs/%s, typed in on a real cluster", (page) => {
+  const text = readFileSync(join(docsFolder, page), "utf8");
   const commands = readPage(text);
   const names = new Bindings(text);
   let opened: PageShell | null = null;

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { ManualPage } from "./testing/manual-page.ts";
 import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";
 
@@ -34,10 +35,12 @@ it("the README's first screen, and the tour after it, work as they are written",
     expect(new Bindings(readme).firstMissing(prints ?? [], printed), printed.join("\n")).toBeNull();
   }
 
-  const [, removal = "", tour = ""] = /`(aether app remove .*?)`.*?```sh\n(.*?)\n```/s.exec(read("docs/start/tour.md")) ?? [];
+  const tour = new ManualPage("start/tour.md");
+  const [, removal = ""] = /`(aether app remove .*?)`/.exec(tour.text) ?? [];
   await type(removal);
   const fetchUrl = `node -e 'fetch(process.argv[1]).then((answer) => answer.text()).then(console.log)' "$url"`;
   const answered = tour
+    .script("aether run")
     .replace("restore HEAD", "$& --yes")
     .replace(/^aether run (\S+)/, `url=$(aether run $1 | tail -n 1); ${fetchUrl}`);
   const printed = await type(answered);

@@ -55,10 +55,7 @@ export class PageShell {
     };
   }
 
-  /**
-   * Runs a line to its end. `printed`: what stays on a terminal: steps, then what goes to stdout, then errors and hints; progress that is
-   * shown in one place of a terminal and taken away again is left out.
-   */
+  /** Runs a line to its end. */
   run(text: string): Promise<{ readonly code: number | null; readonly printed: readonly string[] }> {
     const child = spawn("bash", ["-c", text], { cwd: this.folder, env: this.env, stdio: ["ignore", "pipe", "pipe"] });
     const texts = { out: "", err: "" };
@@ -68,11 +65,7 @@ export class PageShell {
     return new Promise((resolve) => {
       child.once("close", (code) => {
         clearTimeout(timer);
-        const errors = linesOf(texts.err);
-        const steps = errors.filter((line) => /^\[ ?\d+\/\d+\] /.test(line));
-        const said = errors.slice(errors.findIndex((line) => line.startsWith("error: ")));
-        const printed = [...steps, ...linesOf(texts.out), ...(errors.some((line) => line.startsWith("error: ")) ? said : [])];
-        resolve({ code, printed });
+        resolve({ code, printed: listPrinted(texts.out, texts.err) });
       });
     });
   }
@@ -93,6 +86,17 @@ export class PageShell {
     chmodSync(this.folder, 0o755);
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
+}
+
+/**
+ * What stays on a terminal: steps, then what goes to stdout, then errors and hints. Progress that is shown in one place of a terminal and
+ * taken away again is left out.
+ */
+export function listPrinted(stdout: string, stderr: string): readonly string[] {
+  const errors = linesOf(stderr);
+  const steps = errors.filter((line) => /^\[ ?\d+\/\d+\] /.test(line));
+  const failureAt = errors.findIndex((line) => line.startsWith("error: "));
+  return [...steps, ...linesOf(stdout), ...(failureAt === -1 ? [] : errors.slice(failureAt))];
 }
 
 const linesOf = (text: string): readonly string[] => (text === "" ? [] : text.replace(/\n$/, "").split("\n"));

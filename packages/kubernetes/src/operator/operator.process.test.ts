@@ -1,13 +1,15 @@
 /** docs/guides/kubernetes/operator.md, with the chart's roles and real machines. The tests share one stage, and follow one another. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ManualPage } from "@aether/cli/internal/testing/manual-page";
+import { fillIn, Reader } from "@aether/cli/internal/testing/reader";
 import { keptRunningLabel } from "@aether/core/internal/sources/ownership/kept-running";
 import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed } from "vitest";
 import { clusterStatuses, nodeStatuses, virtualDeployments as avds, volumeMigrations } from "../kinds/resources.ts";
 import { secrets, type Secret } from "../kube/objects.ts";
-import { hasKubernetes } from "../testing/kube-cluster.ts";
+import { hasKubernetes, programs } from "../testing/kube-cluster.ts";
 import { idleMachine, namespaces, patience, Stage } from "../testing/stage.ts";
 
 describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { timeout: 400_000 }, () => {
@@ -202,13 +204,25 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await until("/ghost", nodeStatuses).toBe("gone");
   });
 
-  it("the tutorial's object runs", async () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../docs/start/machines-from-kubernetes.md"), "utf8");
-    const small = (/```yaml\n(.*?)```/s.exec(page)?.[1] ?? "").replace("name: web", "name: tutorial").replace("8Gi", "4Mi");
-    await kube.kubectl(["apply", "-f", "-"], `${small.replace("debian", "blank").replace("1Gi", "32Mi")}  stop: { grace: 0s }`);
-    await until("tutorial").toMatch(/^True Running/);
-    expect(await kube.kubectl(["-n", "shop", "get", "avd/tutorial", "-o", "wide"])).toMatch(/ n1 +\S+:\d+ +tutorial-\w+ /);
-    await kube.kubectl(["-n", "shop", "delete", "avd/tutorial"]);
+  it("the tutorial runs a machine, stops it and deletes it", async () => {
+    const page = new ManualPage("start/machines-from-kubernetes.md");
+    // The stage has the tenant shop and the person k8s already, and its disk is blank.
+    const names = {
+      shop: "outlet",
+      k8s: "clerk",
+      "debian-12-genericcloud-amd64.qcow2": "blank.raw",
+      "8Gi": "4Mi",
+      "1Gi": "32Mi",
+    };
+    const reader = new Reader(stage.cli);
+    Object.assign(stage.cli.env, { KUBECONFIG: kube.kubeconfig, PATH: `${dirname(programs.kubectl)}:${process.env["PATH"]}` });
+    reader.write("web.yaml", `${fillIn(page.listing("yaml"), names)}  stop: { grace: 0s }`);
+    await reader.typeAll(page.block("aether tenant set"), names);
+    expect((await reader.typeAll(page.block("kubectl apply"), names)).at(-1)).toMatch(/ n1 +\S+:\d+ +web-\w+ /);
+    await reader.type(page.command("kubectl -n shop patch"), names);
+    await until("outlet/web").toMatch(/Stopped/);
+    await reader.type(page.command("kubectl delete"), names);
+    await until("outlet/web").toBe("gone");
   });
 
   it("a migration moves a volume once, and its spec cannot change", async () => {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { waitFor } from "../../base/terminal/wait.ts";
 import type { DebianGuest } from "./debian-guest.ts";
 import { killAtEachStep, listOpenPorts, on } from "./test-host.ts";
-import { asAdmin, blockWith, type Computers } from "./tutorial.ts";
+import { asAdmin, offlinePage, type Computers } from "./tutorial.ts";
 
 export interface ThreeHosts {
   readonly computers: Computers;
@@ -65,8 +65,8 @@ systemctl show -p MainPID -p InvocationID docker ssh gnb aether-agent aetherd ae
 export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>>> = {
   async "the management bundle is installed from the stick, and only its claim answers"({ mgmt }) {
     assert.equal(await on(mgmt, "ip route show default; command -v node || command -v aether || true"), "");
-    await asAdmin(mgmt, blockWith("ssh-keygen -Y verify"));
-    const output = await asAdmin(mgmt, blockWith("aetherd bundle install"));
+    await asAdmin(mgmt, offlinePage.script("ssh-keygen -Y verify"));
+    const output = await asAdmin(mgmt, offlinePage.script("sudo aether/bin/aetherd bundle install"));
     assert.match(output, /steps to do; nothing was changed\n[^]*the host is now as the bundle says/);
     assert.deepEqual(await listOpenPorts(mgmt), ["22", "7400"]);
   },
@@ -77,7 +77,7 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
       const found = /Debian GNU\/Linux[^\n]*\s+Aether:[^]*?code: (\S+)[^]*?login:/.exec(mgmt.console)?.[1];
       return found === undefined ? { waiting: mgmt.console.slice(-500) } : { ready: found };
     });
-    const [claim = "", list = ""] = blockWith("aether cluster claim").split("\n");
+    const [claim = "", list = ""] = offlinePage.script("aether cluster claim").split("\n");
     await computers.onLaptop(`${claim} --code ${code} ${patiently}`);
     await waitFor({ ...slowly, what: "the claim's service has done its work" }, async () => {
       const { out } = await mgmt.run("systemctl is-enabled aether-claim");
@@ -88,7 +88,7 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
 
   async "a changed byte and a wrong key are refused, and leave a bare host bare"({ radio }) {
     const install = (file: string) => asAdmin(radio, `sudo aether/bin/aetherd bundle install ${file} --signers ${signers}`, 4);
-    await asAdmin(radio, blockWith("ssh-keygen -Y verify"));
+    await asAdmin(radio, offlinePage.script("ssh-keygen -Y verify"));
     const before = await on(radio, "find /etc /usr/local /var/lib/dpkg -type f -printf '%p %T@\\n' | sort | md5sum");
     assert.match(await install(`${stick}/gnb-3.0.0.role`), /no valid signature/);
     assert.match(await install(`${stick}/gnb-changed.role`), /is damaged/);
@@ -98,18 +98,18 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
 
   async "a second guest is pushed its role"(hosts) {
     const { computers, image } = hosts;
-    const output = await computers.onLaptop(`${blockWith("aether node bootstrap")} ${patiently}`);
+    const output = await computers.onLaptop(`${offlinePage.script("aether node bootstrap")} ${patiently}`);
     assert.match(output, /node radio is on duty, with gnb 1\.0\.0/);
-    assert.match(await computers.onLaptop(blockWith("docker run").replace(/docker\.io\S+/, image)), /^hello$/m);
+    assert.match(await computers.onLaptop(offlinePage.script("ssh -t").replace(/docker\.io\S+/, image)), /^hello$/m);
     await confirmGnb(hosts, 1);
   },
 
   async "a third guest pulls its own"(hosts) {
     const { computers, core } = hosts;
-    const token = /--token (\S+)/.exec(await computers.onLaptop(blockWith("aether agent token create")))?.[1];
-    await asAdmin(core, blockWith("ssh-keygen -Y verify"));
-    await asAdmin(core, blockWith("aether agent join").replace("TOKEN", `${token} ${patiently}`));
-    const output = await computers.onLaptop(blockWith("aether bundle status"));
+    const token = /--token (\S+)/.exec(await computers.onLaptop(offlinePage.script("aether agent token create")))?.[1];
+    await asAdmin(core, offlinePage.script("ssh-keygen -Y verify"));
+    await asAdmin(core, offlinePage.script("sudo /opt/aether/bin/aether agent join").replace("TOKEN", `${token} ${patiently}`));
+    const output = await computers.onLaptop(offlinePage.script("aether bundle status"));
     assert.match(output, /^ +fetch [^]*^ +helm [^]*^core +core +installed +1\.0\.0 +0 /m);
     await confirmCore(hosts);
   },
@@ -131,7 +131,7 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
 
   async "each kind of drift is found and repaired"(hosts) {
     const { radio, core, image } = hosts;
-    const [breakIt = "", check = "", repair = "", checkAgain = ""] = blockWith("aetherd bundle repair").split("\n");
+    const [breakIt = "", check = "", repair = "", checkAgain = ""] = offlinePage.script("sudo aetherd bundle repair").split("\n");
     const onRadio = {
       debs: "echo >>/usr/bin/hello",
       service_account: "usermod --shell /bin/sh radio1",

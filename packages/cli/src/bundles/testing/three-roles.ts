@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { buildExampleImage, pushArchive, startRegistry } from "@aether/node/internal/testing/image-registry";
 import { helmRelease, serveFiles, writeFiles } from "../gather/testing/services.ts";
-import { blockWith, type Computers } from "./tutorial.ts";
+import { offlinePage, type Computers } from "./tutorial.ts";
 
 const unit = `[Service]
 Type=oneshot
@@ -55,7 +55,10 @@ async function buildAll(computers: Computers, gnbOf: (version: number) => object
   const roles = join(computers.folder, "roles");
   const writeSpec = (role: string, sections: object): void =>
     writeFiles(roles, {
-      [`${role}.yaml`]: JSON.stringify({ ...(parse(blockWith(`# roles/${role}.yaml`)) as object), ...sections }),
+      [`${role}.yaml`]: JSON.stringify({
+        ...(parse(offlinePage.listing("yaml", `# roles/${role}.yaml`)) as object),
+        ...sections,
+      }),
     });
   writeFiles(roles, {
     "chart/Chart.yaml": "apiVersion: v2\nname: core\nversion: 1.0.0\n",
@@ -64,7 +67,7 @@ async function buildAll(computers: Computers, gnbOf: (version: number) => object
   writeSpec("gnb", gnbOf(1));
   writeSpec("core", { helm, helm_charts: [{ name: "core", path: "chart" }] });
   writeSpec("management", {});
-  await computers.onBuilder(`${blockWith("aether bundle build").replace("-t ed25519", "$& -N ''")}
+  await computers.onBuilder(`${offlinePage.script("aether bundle build").replace("-t ed25519", "$& -N ''")}
 mv build/gnb-1.0.0.role build/core-1.0.0.role /media/stick/
 ssh-keygen -t ed25519 -N '' -f stranger-key`);
   for (const [version, key] of [

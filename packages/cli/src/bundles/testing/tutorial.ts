@@ -1,25 +1,17 @@
 /** Somebody who types docs/start/three-hosts-offline.md: on a computer with a mirror, on a laptop in the lab, and as admin on its hosts. */
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { startProgram } from "@aether/system/internal/start-program";
 import { builtCommand, compileCache } from "../../testing/built-command.ts";
+import { ManualPage } from "../../testing/manual-page.ts";
 import { on, type TestHost } from "./test-host.ts";
 
 /** With the lab's addresses: 10.0.0.1 is 192.0.2.21. */
-const page = readFileSync(join(import.meta.dirname, "../../../../../docs/start/three-hosts-offline.md"), "utf8").replaceAll(
-  "10.0.0.",
-  "192.0.2.2",
-);
-
-/** The page's first block of commands or YAML that holds `text`. */
-export function blockWith(text: string): string {
-  const blocks = [...page.matchAll(/^```(?:sh|yaml)\n([^]*?)\n```$/gm)].map(([, block = ""]) => block);
-  return blocks.find((block) => block.includes(text)) ?? assert.fail(`the tutorial has no block with ${text}`);
-}
+export const offlinePage = new ManualPage("start/three-hosts-offline.md", (text) => text.replaceAll("10.0.0.", "192.0.2.2"));
 
 export const asAdmin = (host: TestHost, script: string, expectedCode = 0): Promise<string> =>
   on(host, `cd ~admin; runuser -u admin -- sh -ec ${quoted(script)}`, expectedCode);

@@ -8,12 +8,15 @@ import { canShift, fakeTime } from "@aether/node/internal/testing/fake-time";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { builtCommand, compileCache } from "../../testing/built-command.ts";
+import { ManualPage } from "../../testing/manual-page.ts";
 import { Operator } from "../../testing/operator.ts";
+import { Reader } from "../../testing/reader.ts";
 import type { StatusView } from "./status.ts";
 
 const toml = `[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n`;
 const patiently = { timeout: 90_000, interval: 1_000 };
 const aheadDays = 200;
+const runbook = new ManualPage("runbooks/clock-ahead.md");
 
 describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 }, () => {
   let admin: Operator;
@@ -121,7 +124,9 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
   it("goes on with schedules, restarts and releases after one command", async () => {
     const before = await snapshotNames();
     expect((await admin.run("cluster", "repair-time")).stderr).toContain("add --yes");
-    expect((await admin.succeed("cluster", "repair-time", "--yes")).stdout).toMatch(/log time is set back by (199|200)d/);
+    expect(await new Reader(admin).type(runbook.command("aether cluster repair-time"))).toMatch(
+      /log time is set back by (199|200)d/,
+    );
     expect(await daysAheadOfWrite()).toBe(0);
     const repairedBy = new Date().toISOString();
     start("n3");

@@ -6,6 +6,7 @@ import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-sour
 import { installPackagesScript } from "@aether/core/internal/config/package-script";
 import { noPackages } from "@aether/core/internal/config/package-settings";
 import { builtCommand } from "../../testing/built-command.ts";
+import { ManualPage } from "../../testing/manual-page.ts";
 import { Bindings, readPage } from "../../testing/page.ts";
 import { PageShell } from "../../testing/page-shell.ts";
 
@@ -96,9 +97,9 @@ describe.skipIf(obstacle !== null)(
     it("the disk of the last machine is recovered as docs/runbooks/recover-from-disk.md says", async () => {
       await type("aether setting set motto newest && aether cluster stop");
       await lab.on("alpha", ": >/home/admin/.bashrc");
-      const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/runbooks/recover-from-disk.md")) ?? [];
+      const runbook = new ManualPage("runbooks/recover-from-disk.md");
       try {
-        for (const line of lines.split("\n")) await type(line.replace(" --lost n2", ""));
+        for (const { text } of runbook.block("ssh admin@alpha")) await type(text.replace(" --lost n2", ""));
         await type("git --git-dir rescued.git grep newest HEAD");
       } finally {
         await shell.run(`AETHER_HOME=$PWD/rescue '${lab.bin}/aether' cluster destroy --yes --volumes`);

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
+import { ManualPage } from "../../testing/manual-page.ts";
 import type { Operator } from "../../testing/operator.ts";
 import { repositoryPassword } from "./lost-cluster.ts";
 
@@ -16,10 +17,10 @@ export const recoveryFileOf = ({ folder }: Operator): string => join(folder, "pr
 
 /** Resolves with what the last command, the drill, prints. Only the passphrase stays in the operator's environment. */
 export async function followChecklist(operator: Operator, { backup = "", repository, env }: OffSite): Promise<string> {
-  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/handbook/production.md"), "utf8");
-  const lines = page.match(/^aether .*/gm) ?? [];
+  const page = new ManualPage("handbook/production.md");
+  const lines = page.script("aether cluster apply").split("\n");
   expect(lines).toHaveLength(5);
-  const keys = page.match(repository.startsWith("s3:") ? /^(password|\w+_key) = .*/gm : /^password = .*/gm) ?? [];
+  const keys = page.text.match(repository.startsWith("s3:") ? /^(password|\w+_key) = .*/gm : /^password = .*/gm) ?? [];
   const policy = [`repository = "${repository}"`, ...keys, 'schedule = "30 2 29 2 *"'].join("\n");
   const edited = readFileSync(operator.file, "utf8")
     .replace(/^\[backup\]$/m, (header) => `${header}\n${backup}`)

@@ -10,7 +10,9 @@ import {
 } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
 import type { NodesAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
+import { ManualPage } from "../../testing/manual-page.ts";
 import { Operator } from "../../testing/operator.ts";
+import { Reader } from "../../testing/reader.ts";
 import { restartDaemon } from "../../testing/restart-daemon.ts";
 import { StandInBox } from "../../testing/stand-in-host.ts";
 
@@ -118,6 +120,9 @@ describe.skipIf(!hasApt)("a rollout of packages", { timeout: 300_000 }, () => {
     const told = await says("rollout status batch --watch", exit.failed);
     expect(told).toContain("it ended with 1: app is sick");
     expect(told).toContain("app 2 is set up");
+    const runbook = new ManualPage("runbooks/rollout-stopped.md");
+    const status = await new Reader(operator).type(runbook.command("aether rollout status"), { workers: "batch" });
+    expect(status).toContain("app 2 is set up");
     expect([versions(), await duties()]).toEqual([
       ["2", "1"],
       ["decommissioned", "on-duty"],

@@ -5,8 +5,11 @@ import { join } from "node:path";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { allProcesses, wordsOf } from "@aether/node/internal/agent/workloads/runtime/cut-power";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { ManualPage } from "../../testing/manual-page.ts";
 import type { BoxShown } from "./list.ts";
 import { labObstacle, Tutorial } from "./testing/tutorial.ts";
+
+const manual = new ManualPage("start/six-machines-in-a-lab.md");
 
 // An installation takes a minute, and six where each emulator gets a quarter of a core.
 describe.skipIf(labObstacle() !== null)("two machines in a lab", { timeout: 1_500_000 }, () => {
@@ -47,11 +50,11 @@ describe.skipIf(labObstacle() !== null)("two machines in a lab", { timeout: 1_50
     hardDisks = hardDisksNow();
     await page.typeThrough("apply");
     await page.awaitWriting("box2", "writing the system", 8);
-    await page.run("aether lab power box2 off");
+    await page.run(manual.command("aether lab power box2 off").text);
     boxes = await page.boxes();
     expect(boxes[1]).toMatchObject({ power: "off", phase: "installing" });
     expect((await stepsOf(1)).findLast((step) => /^[a-z]/.test(step))).toBe("write");
-    await page.run("aether lab power box2 on");
+    await page.run(manual.command("aether lab power box2 on").text);
     await page.typeThrough("machine history");
 
     boxes = await page.boxes();
