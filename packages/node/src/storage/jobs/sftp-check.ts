@@ -1,7 +1,6 @@
 /** Tries the SFTP server of `[volume_backup]` with its keys, so that a wrong key is found when it is set, and not in the next night. */
 import { randomUUID } from "node:crypto";
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
@@ -13,7 +12,8 @@ const withinMs = 20_000;
 
 /** Makes the folder, as the first backup would, and writes and deletes a file in it. Resolves with the fault, or with null. */
 export async function checkSftp(repository: Repository, privateKey: string): Promise<string | null> {
-  await using scratch = await mkdtempDisposable(join(tmpdir(), "aether-sftp-"));
+  // In memory, as on an agent: a crash would leave the key on the disk.
+  await using scratch = await mkdtempDisposable("/dev/shm/aether-sftp-");
   const { sftpWords, folder } = await prepareSsh(repository, privateKey, scratch.path);
   const signal = AbortSignal.timeout(withinMs);
   const send = (commands: readonly string[]) =>
