@@ -16,6 +16,8 @@ export async function tryRepository(api: Api, configuration: unknown, inform: (t
   inform("trying the repository of [volume_backup]");
   // A member of the previous release does not have the route.
   const checked = await orNull(clientOf(api).volumeBackups.checkRepository({ timeoutMs: checkMs }));
+  if (checked?.lacksSftp !== undefined)
+    return `note: ${location} was not tried, because ${checked.lacksSftp} has no sftp; install the OpenSSH client there\n`;
   if (checked?.fault == null) return "";
   return (
     `warning: backups to ${location} fail on ${checked.checkedBy}: ${printable(checked.fault)}\n` +

@@ -77,10 +77,15 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     summary: "Try the repository of [volume_backup]",
     description:
       "This member writes and deletes a file on a server. Of a folder, the agents say whether they can write to it. " +
-      "`checkedBy` names the nodes that have met the fault, or else those that have tried. It is null if none could, for lack of the keys.",
+      "`checkedBy` names the nodes that have met the fault, or else those that have tried. It is null if none could: " +
+      "for lack of the keys, or of `sftp` on the member `lacksSftp`.",
     success: named(
       "RepositoryCheck",
-      Schema.Struct({ checkedBy: Schema.NullOr(Schema.String), fault: Schema.NullOr(Schema.String) }),
+      Schema.Struct({
+        checkedBy: Schema.NullOr(Schema.String),
+        fault: Schema.NullOr(Schema.String),
+        lacksSftp: Schema.optionalKey(Schema.String),
+      }),
     ),
   }),
   request: route({

@@ -19,6 +19,7 @@ interface Deps extends OperationDeps, Pick<AgentParts, "agents"> {
 interface Checked {
   readonly checkedBy: string | null;
   readonly fault: string | null;
+  readonly lacksSftp?: string;
 }
 
 const untried: Checked = { checkedBy: null, fault: null };
@@ -50,8 +51,9 @@ async function tryBucket(deps: Deps, repository: Repository): Promise<Checked> {
 
 async function trySftp(deps: Deps, repository: Repository): Promise<Checked> {
   const privateKey = await readKey(deps, repository.sshKey);
-  // Only the nodes that make backups need OpenSSH.
-  if (privateKey === undefined || !isInstalled("sftp")) return untried;
+  if (privateKey === undefined) return untried;
+  // That is no fault, because only the nodes that make backups need OpenSSH.
+  if (!isInstalled("sftp")) return { ...untried, lacksSftp: deps.node };
   const { checkSftp } = await import("./sftp-check.ts");
   return { checkedBy: deps.node, fault: await checkSftp(repository, privateKey) };
 }
