@@ -1,5 +1,5 @@
 /** A plan for people, and as the JSON of a command. */
-import type { Change, Fit } from "@aether/core/internal/sources/apply/shapes";
+import type { Change, Fit, Plan } from "@aether/core/internal/sources/apply/shapes";
 import type { ChangedKey } from "@aether/core/internal/metal/fleet-file/changed-keys";
 import { changedKeys } from "@aether/core/internal/sources/file/write";
 import { objectText } from "@aether/core/internal/sources/object/object";
@@ -13,14 +13,14 @@ import type { Following } from "../delivery/deploy/follow.ts";
 import { waitText } from "../workloads/workload/fit-warnings.ts";
 import { warn } from "../workloads/workload/warnings.ts";
 import type { MadePlan } from "./plan.ts";
-import { releaseTitle } from "@aether/core/internal/workloads/names/words";
+import { formatReleases } from "@aether/core/internal/workloads/names/words";
 
 const valueCharsMax = 160;
 /** The keys of a new object are those of its file. Those of very many would hide the changes and removals among them. */
 const detailedAdditionsMax = 50;
 
 export function showPlan({ plan, request }: MadePlan, warnings: readonly string[], { call, shell }: Following): void {
-  const lines = call.output === "json" ? [] : [...planLines(plan.changes, request.owner), ...fitLines(plan.fit)];
+  const lines = call.output === "json" ? [] : [...planLines(plan, request.owner), ...fitLines(plan.fit)];
   shell.out(lines.map((line) => `${printable(line)}\n`).join(""));
   // With -o json the standard output has the result alone. Whoever is asked must still see what they agree to.
   if (call.output !== "json") shell.out(stakesText(plan.stakes));
@@ -29,13 +29,14 @@ export function showPlan({ plan, request }: MadePlan, warnings: readonly string[
   warn(shell, [...warnings, ...(plan.fit.warnings ?? [])]);
 }
 
-export function planLines(changes: readonly Change[], owner = ""): readonly string[] {
+export function planLines(plan: Pick<Plan, "changes" | "names">, owner = ""): readonly string[] {
+  const { changes } = plan;
   const isBrief = changes.filter(({ action }) => action === "add").length > detailedAdditionsMax;
-  const lines = changes.flatMap((change) => changeLines(change, owner, isBrief));
+  const lines = changes.flatMap((change) => changeLines(plan, change, owner, isBrief));
   return isBrief ? [...lines, "-o json has the keys of the new objects"] : lines;
 }
 
-function changeLines(change: Change, owner: string, isBrief: boolean): readonly string[] {
+function changeLines(plan: Pick<Plan, "names">, change: Change, owner: string, isBrief: boolean): readonly string[] {
   const { action, deployments = [] } = change;
   const title = objectText(change) + (change.renamedFrom === undefined ? "" : `, renamed from ${change.renamedFrom}`);
   if (action === "remove") return [`- ${title}`];
@@ -45,7 +46,7 @@ function changeLines(change: Change, owner: string, isBrief: boolean): readonly 
   const keys = (isBrief && action === "add" ? [] : changedKeys(change)).map((key) =>
     action === "add" ? `${key.key} = ${shortened(key.after, 0)}` : differenceText(key),
   );
-  const deploys = deployments.length === 0 ? "" : `: deploys ${deployments.map(releaseTitle).join(", ")}`;
+  const deploys = deployments.length === 0 ? "" : `: deploys ${formatReleases(plan, deployments)}`;
   return [
     `${action === "add" ? "+" : "~"} ${title}${deploys}`,
     ...(keys.length === 0 && action !== "add" && change.renamedFrom === undefined

@@ -64,7 +64,7 @@ async function search(): Promise<readonly Hit[]> {
   const { deployments } = await call<DeploymentList>(`${apiPaths.deployments.list}?consistency=stale`);
   return deployments.map((deployment) => ({
     kind: "Deployment",
-    name: shownName(deployment.id, deployment.fullName),
+    name: releaseTitle(shownName(deployment.id, deployment.fullName)),
     to: { view: "deployments", id: deployment.id },
     state: deployment.state,
     detail: `${deployment.application} ${deployment.version}`,

@@ -62,7 +62,7 @@ function describePlan(world: World, plan: PlanAnswer, reading: TextReading, call
     plan: {
       objects: reading.objects,
       revision: plan.revision,
-      changes: plan.changes.map(describeChange),
+      changes: describeChanges(plan),
       warnings: plan.warnings,
       fit: plan.fit,
       sources: listOwningSources(world, plan.changes),
@@ -85,9 +85,19 @@ function withoutFileName({ line, column, message, hint }: PlacedFault): FileFaul
   return { line, column, message, hint };
 }
 
-export function describeChange(change: Change): FileChange {
-  const { kind, name, action, deployments = [] } = change;
-  return { kind, name, action, deployments, keys: changedKeys(change) };
+export function describeChanges({ changes, names = {} }: Pick<PlanAnswer, "changes" | "names">): readonly FileChange[] {
+  return changes.map((change) => {
+    const { kind, name, action, deployments = [] } = change;
+    const own = Object.entries(names).filter(([id]) => deployments.includes(id));
+    return {
+      kind,
+      name,
+      action,
+      deployments,
+      keys: changedKeys(change),
+      ...(own.length > 0 && { names: Object.fromEntries(own) }),
+    };
+  });
 }
 
 /** The names of the git sources that own some of the changed objects. */

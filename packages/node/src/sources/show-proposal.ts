@@ -23,7 +23,7 @@ import { summariseProposal, type ProposalShown } from "@aether/core/internal/sou
 import { proposals, type OpenProposal } from "@aether/core/internal/sources/proposal/state";
 import { planRefusal as scopeRefusal } from "@aether/core/internal/sources/scope/command-decisions";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { describeChange, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
+import { describeChanges, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
 import { asOperator, withFit, type PlanParts } from "./plan-handlers.ts";
 
 export async function showProposal(parts: PlanParts, id: string, caller: Identity): Promise<ProposalShown | Rejection> {
@@ -50,7 +50,7 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   const { changes, fit, stakes, questions } = plan;
   const missingSecrets = noteMissingSecrets(world, changes.flatMap(listSpecs), listGeneratedSecrets(changes), caller);
   const shown = {
-    changes: changes.map(describeChange),
+    changes: describeChanges(plan),
     warnings: [...plan.warnings, ...(fit.warnings ?? [])],
     notes: [...plan.notes, ...noteOwner(row.request), ...missingSecrets],
     fit,
@@ -86,7 +86,7 @@ export async function showSubmittedChanges(
   const planned = planProposal(registry, world, row.request, context);
   if ("rejected" in planned) return planned;
   const visible = mayReadValues(caller) ? planned : hidePlan(world, row, planned, context);
-  return "rejected" in visible ? visible : { changes: visible.plan.changes.map(describeChange) };
+  return "rejected" in visible ? visible : { changes: describeChanges(visible.plan) };
 }
 
 /** An operator's proposal tells which values change. A viewer could have made any other to try a guess, so there they are not compared. */

@@ -9,8 +9,8 @@ import { nameInApplication, releaseTitle } from "@aether/core/internal/workloads
 const whenText = ({ schedule, before }: Pick<JobShown, "schedule" | "before">): string =>
   schedule === null ? `before ${before.join(", ")}` : printable(schedule);
 
-export function jobPlanLine(job: JobPlanned, is: string): string {
-  const releases = job.deployments.map(releaseTitle).join(", ");
+export function jobPlanLine(job: JobPlanned, is: string, titleOf: (deployment: string) => string): string {
+  const releases = job.deployments.map(titleOf).join(", ");
   const together = releases === "" ? "" : ` with ${releases}`;
   const when = job.schedule === null ? `before the next release of ${job.before.join(" or ")}` : `at ${whenText(job)}`;
   const texts = {

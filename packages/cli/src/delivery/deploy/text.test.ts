@@ -112,3 +112,11 @@ it("a suspension names the remedy for a visitor who suspends each release", () =
   const next = nextText({ id: "web.2", state: "waiting", isSuspended: true } as DeploymentShown);
   expect(next).toMatch(/deploy rollback web\.2.*app promote web\.2 --force.*trusted.*ignore_single_client/);
 });
+
+it("a plan names the releases that it replaces, and those that a job runs before, as the file does", () => {
+  const named = { name: "shop-web", fullName: "shop/web", deployment: "shop-web.3" };
+  const web = { ...named, action: "release", changes: [], total: 1, totalBefore: 1, rollout: rolloutOf() } as const;
+  const job = { name: "migrate", schedule: null, before: ["web"], action: "run", deployments: ["shop-web.3"] } as const;
+  const lines = planLines({ services: [web], jobs: [job], replaced: ["shop-web.2"], missing: [], warnings: [] }, false);
+  expect([lines[0], lines[2]]).toEqual(["release 2 of web is rolled back", "job migrate is run before release 3 of web"]);
+});

@@ -46,11 +46,16 @@ interface SideRow {
 /** One entry for each rename, for each deployment that is rolled back to make way, then for each service, then for each job. */
 export function planLines({ services, replaced, renamed = [], jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
   const verb = isDry ? "would be" : "is";
+  const names = new Map(services.map((service) => [service.name, nameInApplication(service)]));
+  const titleInPlan = (deployment: string): string => {
+    const { name: service, ending } = splitEnding(deployment);
+    return releaseTitle((names.get(service) ?? service) + ending);
+  };
   return [
     ...renamed.map(({ from, to }) => `${from} ${verb} renamed to ${to}`),
-    ...replaced.map((id) => `${releaseTitle(id)} ${verb} rolled back`),
+    ...replaced.map((id) => `${titleInPlan(id)} ${verb} rolled back`),
     ...services.map((service) => servicePlanText(service, verb)),
-    ...jobs.map((job) => jobPlanLine(job, verb)),
+    ...jobs.map((job) => jobPlanLine(job, verb, titleInPlan)),
   ];
 }
 

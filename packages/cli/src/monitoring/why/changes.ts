@@ -1,5 +1,6 @@
 /** `aether diff --from TIME [--to TIME]`. */
 import type { ChangedThing, Changes } from "@aether/core/internal/monitoring/changes/shapes";
+import { releaseTitle } from "@aether/core/internal/workloads/names/words";
 import { clientOf } from "../../base/context/api.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -62,5 +63,6 @@ function formatThing({ noun, name, action, keys, keyCount, last }: ChangedThing)
     return before === after ? `${key}: changed ${after}` : `${key}: ${before ?? "(none)"} -> ${after ?? "(none)"}`;
   });
   const rest = keyCount > keys.length ? [`and ${counted(keyCount - keys.length, "more key")}`] : [];
-  return [`${signs[action]} ${nounWords[noun] ?? noun} ${name}${author}`, ...[...lines, ...rest].map((line) => `    ${line}`)];
+  const title = noun === "deployment" ? releaseTitle(name) : `${nounWords[noun] ?? noun} ${name}`;
+  return [`${signs[action]} ${title}${author}`, ...[...lines, ...rest].map((line) => `    ${line}`)];
 }

@@ -7,7 +7,7 @@ import { stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { fitLines } from "../plan-text.ts";
-import { releaseTitle } from "@aether/core/internal/workloads/names/words";
+import { formatReleases } from "@aether/core/internal/workloads/names/words";
 
 const signs: Readonly<Record<string, string>> = { add: "+", remove: "-" };
 
@@ -49,8 +49,5 @@ function formatChange(change: FileChange): readonly string[] {
   const lines = keys.map(({ key, before, after }) =>
     action === "add" ? `    ${key} = ${after}` : `    ${key}: ${before ?? "(none)"} -> ${after ?? "(none)"}`,
   );
-  return [
-    formatTitle(change) + (deployments.length === 0 ? "" : `: deploys ${deployments.map(releaseTitle).join(", ")}`),
-    ...lines,
-  ];
+  return [formatTitle(change) + (deployments.length === 0 ? "" : `: deploys ${formatReleases(change, deployments)}`), ...lines];
 }

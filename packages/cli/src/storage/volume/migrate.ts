@@ -131,8 +131,9 @@ async function follow(api: Api, id: string, volume: string, call: Invocation, sh
   if (live?.phase === "committed") {
     const { instance, from, to, digest, limits } = live;
     const until = move?.keptUntil == null ? "" : ` until ${momentText(move.keptUntil)}`;
+    const nameOf = await lookUpFullNames(api, "workload", [instance]);
     const lines = [
-      `${name} has migrated with ${instance} from ${from} to ${to} in ${took}`,
+      `${name} has migrated with ${nameOf(instance)} from ${from} to ${to} in ${took}`,
       `both sides have the checksum ${digest?.slice(0, 16)}; ${from} ${limits.keepMs ? `keeps its copy${until}` : "deletes its copy"}`,
     ];
     return printResult(call, shell, live, lines.join("\n"));

@@ -36,7 +36,7 @@ import { asNamedNow, renamedTwiceRefusal } from "../object/renames.ts";
 import { isOfFleet, findUnlisted, listUndeclared } from "../ownership/unlisted.ts";
 import { assumeSet, assumeUploaded } from "../object/assumed.ts";
 import { planRefusal } from "../scope/command-decisions.ts";
-import { nameOfWorkload } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, namesField } from "../../workloads/names/resolve.ts";
 import { releaseTitle } from "../../workloads/names/words.ts";
 
 export interface PlanRequest extends ApplyRequest, ProjectValues {
@@ -99,6 +99,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   const stakes = findStakes({ before: world, after: attempt.draft, touched: touchedBy(registry, events), undeclared });
   const backupLoss = backupLossRefusal(world, context.actor, stakes);
   if (backupLoss !== null) attempt.fault(null, backupLoss);
+  const deployments = changes.flatMap((change) => change.deployments ?? []);
   const plan = {
     revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
     changes,
@@ -109,6 +110,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
     notes,
     unlisted: unlisted.length,
     ...(hasStakes(stakes) && { stakes }),
+    ...namesField(attempt.draft, deployments, []),
   };
   return { plan, events, after: attempt.draft };
 }

@@ -57,6 +57,8 @@ export const Plan = Schema.Struct({
   unlisted: Count,
   /** Left out when nothing is at stake. */
   stakes: Schema.optionalKey(StakesShape),
+  /** By id: the names of the changes' deployments, where they differ. */
+  names: Schema.optionalKey(Schema.Record(Text, Text)),
 });
 export type Plan = typeof Plan.Type;
 

@@ -45,6 +45,8 @@ export const FileChange = Struct({
   /** Values are TOML; null where the key is not there. */
   keys: List(Struct({ key: Text, before: NullOr(Text), after: NullOr(Text) })),
   deployments: List(Text),
+  /** By id: the names of the deployments, where they differ. */
+  names: optional(Schema.Record(Text, Text)),
 });
 export type FileChange = typeof FileChange.Type;
 

@@ -91,6 +91,10 @@ export const nameInPlan = (
   id: string,
 ): string => (Object.hasOwn(names, id) ? names[id]! : id);
 
+/** "release 2 of web, release 5 of api", for a line of a plan that names their application already. */
+export const formatReleases = (plan: Parameters<typeof nameInPlan>[0], deployments: readonly string[]): string =>
+  deployments.map((id) => releaseTitle(withoutApplication(nameInPlan(plan, id)))).join(", ");
+
 /** The name of the service or workload with this id, from the full name of its deployment or instance. */
 export const ownerName = (id: string, { fullName }: FullyNamed): string =>
   fullName === undefined ? id : splitEnding(fullName).name;

@@ -18,7 +18,7 @@ import { CloseButton, Dialog, ProgressLine, type Progress } from "../form.tsx";
 import { Download, Patch } from "../patch.tsx";
 import { consentToAll, namesToConfirm, StakesList } from "../stakes.tsx";
 import { FaultList } from "./file-editor.tsx";
-import { releaseTitle } from "@aether/core/internal/workloads/names/words";
+import { formatReleases } from "@aether/core/internal/workloads/names/words";
 
 type Plan = NonNullable<Planned["plan"]>;
 
@@ -183,12 +183,12 @@ function PlanDetails({
 const verbs: Readonly<Record<string, string>> = { add: "Adds", remove: "Removes" };
 const valueCharsMax = 300;
 
-function Change({ of: { kind, name, action, keys, deployments } }: { readonly of: FileChange }) {
+function Change({ of: { kind, name, action, keys, deployments, names } }: { readonly of: FileChange }) {
   return (
     <div class="patch">
       <h3>
         {verbs[action] ?? "Changes"} the {kind} {name}
-        {deployments.length > 0 && <span class="quiet"> · deploys {deployments.map(releaseTitle).join(", ")}</span>}
+        {deployments.length > 0 && <span class="quiet"> · deploys {formatReleases({ names }, deployments)}</span>}
       </h3>
       {keys.length > 0 && (
         <pre role="group" aria-label={`Keys of ${name}`} tabIndex={0}>
