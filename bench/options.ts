@@ -146,6 +146,7 @@ export const separate: Readonly<Record<string, string>> = {
   instances: "./instances.ts",
   upload: "./upload.ts",
   copy: "./copy.ts",
+  wide: "./wide/measure.ts",
   leases: "./leases.ts",
   logs: "./logs/measure.ts",
   microvm: "./microvm.ts",
