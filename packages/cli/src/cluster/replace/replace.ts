@@ -7,18 +7,20 @@ import { withConnection, withContext, type Connection } from "../../base/context
 import type { Context } from "../../base/context/contexts.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import { nodeNamed, sameNode } from "../../base/members/node-name.ts";
+import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { isNotReady, waitFor } from "../../base/terminal/wait.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 import { findMachines } from "../machines/machines-of.ts";
 import { electionMs, noteLostVolumes, type Vacating } from "../vacate/steps.ts";
 
 const waitMs = 600_000;
 const entranceMs = 90_000;
+const noAnswer = "no member tells of its entrance";
 
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async (all) => {
@@ -39,9 +41,11 @@ export const run: Run = (call, shell) =>
 
 /** People add the new address to their DNS records next. The replacement itself is done, so an entrance that stays closed is only a warning. */
 async function awaitEntrance({ connection, shell }: Vacating, name: string): Promise<void> {
-  const waiting = { what: `${name} takes visitors`, withinMs: entranceMs, waitsOut: isNotReady };
+  const waiting = { what: `${name} takes visitors`, withinMs: entranceMs };
   const obstacle = await waitFor(waiting, async () => {
-    const entrance = (await clientOf(connection.api).entrances.list()).entrances.find(({ node }) => node === name);
+    const answer = await orNull(clientOf(connection.api).entrances.list());
+    if (answer === null) return { waiting: noAnswer, orElse: noAnswer };
+    const entrance = answer.entrances.find(({ node }) => node === name);
     if (entrance === undefined || entrance.state === "serving") return { ready: "" };
     const why = entrance.message || `its entrance is ${entrance.state}`;
     return entrance.state === "failed" ? { ready: why } : { waiting: why, orElse: why };

@@ -70,12 +70,12 @@ function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
   };
 }
 
-function deriveState(world: World, node: string, { closing, report }: EntranceRow): EntranceShown["state"] {
+export function deriveState(world: World, node: string, { closing, report }: EntranceRow): EntranceShown["state"] {
   const phase = report?.state.phase ?? "starting";
   if (closing || phase === "closed") return "closing";
   const agent = world.get(agents, node)?.row;
-  const isLost = !mayServe(world, node) && agent?.key !== null;
-  if (isLost) return "lost";
+  // Until a node's new agent has joined, the report is that of its earlier machine.
+  if (!mayServe(world, node)) return agent?.key === null ? "starting" : "lost";
   return agent?.contact === "suspected" ? "silent" : phase;
 }
 
