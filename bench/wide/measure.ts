@@ -12,7 +12,6 @@ import { connectContext } from "@aether/cli/internal/base/context/connection";
 import { chooseContext, readContexts } from "@aether/cli/internal/base/context/contexts";
 import { Assistant } from "@aether/cli/internal/sources/mcp/testing/assistant";
 import { Operator } from "@aether/cli/internal/testing/operator";
-import { StdioClientTransport } from "@modelcontextprotocol/sdk/client/stdio.js";
 import { commitLine, machineLine } from "../machine.ts";
 import { markdown, whole } from "../markdown.ts";
 import { cpuMsWithEndedChildren } from "../process-costs.ts";
@@ -34,14 +33,13 @@ const operator = new Operator(
 );
 const assistant = new Assistant();
 
-async function connectAssistant(): Promise<StdioClientTransport> {
+/** Resolves with the process id of `aether mcp`. */
+async function startAssistant(): Promise<number> {
   const accessFile = join(operator.folder, "assistant.access");
   const env = { HOME: operator.folder, AETHER_HOME: join(operator.folder, "assistant") };
   await operator.succeed("operator", "add", "assistant", "--propose", "--program", "--file", accessFile);
   await operator.begin(["context", "import", accessFile], env).ended;
-  const server = new StdioClientTransport({ command: operator.node, args: [operator.command, "mcp"], env });
-  await assistant.client.connect(server);
-  return server;
+  return assistant.start({ command: operator.node, args: [operator.command, "mcp"], env });
 }
 
 /** Only one instance runs, so that the agent does not compete with what is measured. */
@@ -83,9 +81,8 @@ try {
   console.log(`${commitLine()}\n${machineLine()}`);
   await operator.succeed("cluster", "bootstrap", operator.file);
   const connection = await connectContext(chooseContext(await readContexts(operator.home), undefined, undefined));
-  const server = await connectAssistant();
   const members = operator.instances().flatMap((instance) => instance.process?.pid ?? []);
-  const pids = [process.pid, server.pid ?? [], members].flat();
+  const pids = [process.pid, await startAssistant(), ...members];
 
   const reads = new Map<string, Read>([["node -e ''", async () => execFileSync(operator.node, ["-e", ""]).length === 0]]);
   for (const words of commandLines)

@@ -10,7 +10,6 @@ import { markPattern } from "@aether/core/internal/sources/testing/marked-files"
 import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { makeTestClient } from "@aether/node/internal/testing/test-client";
 import { readAllAnswers } from "@aether/node/internal/testing/viewer-answers";
-import { StdioClientTransport } from "@modelcontextprotocol/sdk/client/stdio.js";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chooseContext, readContexts } from "../base/context/contexts.ts";
 import { exit } from "../base/terminal/failure.ts";
@@ -147,7 +146,7 @@ describe("marked values", { timeout: 240_000 }, () => {
   it("are in no answer to an assistant", async () => {
     const assistant = new Assistant();
     const env = { HOME: operator.folder, AETHER_HOME: viewerHome, NODE_COMPILE_CACHE: compileCache };
-    await assistant.client.connect(new StdioClientTransport({ command: operator.node, args: [operator.command, "mcp"], env }));
+    await assistant.start({ command: operator.node, args: [operator.command, "mcp"], env });
     onTestFinished(() => assistant.client.close());
     const text = await assistant.read("show", { kind: "file", name: "application/shop" });
     const answers = [

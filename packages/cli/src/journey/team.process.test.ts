@@ -3,7 +3,6 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { clusterFileTemplate } from "@aether/core/internal/config/template";
 import { startHook } from "@aether/node/internal/monitoring/alerts/testing/hook";
-import { StdioClientTransport } from "@modelcontextprotocol/sdk/client/stdio.js";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { clientOf } from "../base/context/api.ts";
 import { exit } from "../base/terminal/failure.ts";
@@ -63,7 +62,7 @@ describe.skipIf(chromiumPath === undefined)("a team", { timeout: 240_000 }, () =
     await aether(`operator add assistant --propose --program --file ${accessFile}`);
     expectExit(await runAsAssistant(`context import ${accessFile}`), exit.done);
     const env = { HOME: operator.folder, AETHER_HOME: "~/assistant", NODE_COMPILE_CACHE: compileCache };
-    await assistant.client.connect(new StdioClientTransport({ command: operator.node, args: [operator.command, "mcp"], env }));
+    await assistant.start({ command: operator.node, args: [operator.command, "mcp"], env });
   }, 300_000);
 
   afterAll(async () => {

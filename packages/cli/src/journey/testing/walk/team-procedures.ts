@@ -1,7 +1,6 @@
 /** Releases by those who have access to one application only: a colleague, an assistant and a pipeline. */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { startCiSystem } from "@aether/node/internal/identity/login/testing/ci-system";
-import { StdioClientTransport } from "@modelcontextprotocol/sdk/client/stdio.js";
 import { Assistant } from "../../../sources/mcp/testing/assistant.ts";
 import { formatBlueprint } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
@@ -24,7 +23,7 @@ export function deployByAssistant(scene: Scene): Promise<void> {
     site.terminal.record(`# a client of aether mcp proposes ${writeBlueprint(scene, after)}`);
     const assistant = new Assistant();
     try {
-      await assistant.client.connect(new StdioClientTransport(site.terminal.describeProcess("mcp", environment)));
+      await assistant.start(site.terminal.describeProcess("mcp", environment));
       const answer = await assistant.read("propose", { text: formatBlueprint(after, site), reason: "release" });
       const id = /proposal approve (\w+)/.exec(answer)?.[1];
       if (id === undefined) throw new Error(answer);

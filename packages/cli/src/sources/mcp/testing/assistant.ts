@@ -1,9 +1,17 @@
 /** An assistant without a model: the client of the protocol's official SDK. */
 import { Client } from "@modelcontextprotocol/sdk/client/index.js";
+import { StdioClientTransport, type StdioServerParameters } from "@modelcontextprotocol/sdk/client/stdio.js";
 import type { Answer } from "../answer.ts";
 
 export class Assistant {
   readonly client = new Client({ name: "test", version: "1" });
+
+  /** Starts `aether mcp`, and resolves with its process id. */
+  async start(server: StdioServerParameters): Promise<number> {
+    const transport = new StdioClientTransport(server);
+    await this.client.connect(transport);
+    return transport.pid as number;
+  }
 
   async call(name: string, input: Record<string, unknown> = {}): Promise<Answer> {
     const { content, isError } = await this.client.callTool({ name, arguments: input });
