@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { makeHttpTransport } from "./http-transport.ts";
 import { exchange } from "./outbound.ts";
 
 const limits = { withinMs: 50_000, bytesMax: 1_000 };
@@ -21,6 +22,17 @@ describe("the outbound client", () => {
     const sent = async (headers = {}) => String((await exchange(`http://joe:p%40ss@${host}/`, { ...limits, headers })).body);
     expect(await sent()).toBe(`Basic ${btoa("joe:p@ss")}`);
     expect(await sent({ Authorization: "Bearer own" })).toBe("Bearer own");
+  });
+
+  it.each([
+    ["is no HTTP", "SSH-2.0-OpenSSH\r\n"],
+    ["is cut off", "HTTP/1.1 200 OK\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n2\r\nab\r\n"],
+  ])("takes an answer that %s for a fault of the network, and not for a bug", async (_title, answer) => {
+    const url = new URL(`http://${await serve((request) => request.socket.end(answer))}/`);
+    const transport = makeHttpTransport();
+    onTestFinished(() => transport.close());
+    const outcome = await transport.send({ method: "POST", url, headers: {}, body: null }, new AbortController().signal);
+    expect(outcome).toMatchObject({ kind: "unanswered", maybeApplied: true, code: "ERR_BAD_ANSWER" });
   });
 
   it("fails after a silence, before the answer and within it", async () => {

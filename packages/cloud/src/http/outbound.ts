@@ -123,6 +123,8 @@ export async function openFollowingRedirects(
 
 /** undici's codes mean nothing to users, and callers decide by Node's. */
 function reword(error: NodeJS.ErrnoException, { silenceMs, bytesMax }: OutboundRequest): Error {
+  // It has no code, and callers take an error without one for a bug.
+  if (error.name === "HTTPParserError") return new OutboundFault("ERR_BAD_ANSWER", "its answer is cut off, or is no HTTP");
   switch (error.code) {
     case "UND_ERR_HEADERS_TIMEOUT":
     case "UND_ERR_BODY_TIMEOUT":

@@ -18,7 +18,7 @@ export interface Connecting {
 
 /** Its message names neither the address, which may be a secret, nor the proxy's credentials. Other failures are Node's or undici's. */
 export class OutboundFault extends Error {
-  readonly code: "ETIMEDOUT" | "ECONNRESET" | "EPROTO" | "ERR_CONNECT_TIMEOUT" | "ERR_PROXY" | "ERR_TOO_LARGE";
+  readonly code: "ETIMEDOUT" | "ECONNRESET" | "EPROTO" | "ERR_BAD_ANSWER" | "ERR_CONNECT_TIMEOUT" | "ERR_PROXY" | "ERR_TOO_LARGE";
   constructor(code: OutboundFault["code"], message: string) {
     super(message);
     this.code = code;
