@@ -11,6 +11,8 @@ export interface NameInView {
   readonly bound?: Readonly<Record<string, string>>;
   /** The blueprint that its application is a copy of. */
   readonly copyOf?: string;
+  /** For agents below level 9, which would give a copy that is being removed the original's services in place of those that have gone. */
+  readonly leavingCopyOf?: string;
   readonly tenant: string | null;
 }
 

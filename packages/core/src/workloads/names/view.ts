@@ -8,7 +8,7 @@ import type { NameInView } from "./view-key.ts";
 
 /** A row does not know its id, so an absent `shortName` stays absent. */
 export function renderServiceName(row: ServiceRow): NameInView {
-  const { application, shortName, formerNames, tenant, stable, copyOf } = row;
+  const { application, shortName, formerNames, tenant, stable, removing, copyOf } = row;
   const bindings = stable?.spec.template.bindings ?? [];
   const bound = bindings.filter(({ key, written }) => key === "uses" && !written.includes("/"));
   return {
@@ -18,6 +18,7 @@ export function renderServiceName(row: ServiceRow): NameInView {
     ...(formerNames && { formerNames }),
     ...(bound.length > 0 && { bound: Object.fromEntries(bound.map(({ written, id }) => [written, id])) }),
     ...(copyOf !== undefined && { copyOf }),
+    ...(removing && copyOf !== undefined && { leavingCopyOf: copyOf }),
   };
 }
 

@@ -56,3 +56,8 @@ it("a stage whose services have their names as ids does not find production's db
 it("production does not find such a stage's service by its id", () => {
   expect(finds(directoryOf(cluster), "db", "debugger.service")).toBe(false);
 });
+
+it("an agent of 0.8.0 is still told which original a stage that is being removed must not find", () => {
+  const row = { ...stage, tenant: null, stable: null, removing: true } as ServiceRow;
+  expect(renderServiceName(row).leavingCopyOf).toBe("shop");
+});
