@@ -32,16 +32,19 @@ export function listHolds(rows: World, node: string): readonly Hold[] {
   return (Object.keys(stands) as Hold[]).filter((hold) => stands[hold]);
 }
 
-/** What the node's present host carries that could run elsewhere. Of a host that was given up only singletons count. */
+/**
+ * What the node's present host carries that is owed a fence. Of a host that was given up only singletons count. One with a volume is not
+ * switched off for instances that move without a proof.
+ */
 export function strandedOn(rows: World, node: string) {
   const row = rows.get(agents, node)?.row;
   if (row === undefined || row.vacated) return [];
-  return placed(rows, { node, incarnation: row.incarnation, ended: null }).filter(
-    (each) =>
-      each.workloadType !== "daemon" &&
-      each.stay !== true &&
-      (row.left || row.revoked ? each.singleton === true : templateOf(rows, each)?.volumes.length === 0),
+  const carried = placed(rows, { node, incarnation: row.incarnation, ended: null }).filter(
+    (each) => each.workloadType !== "daemon" && each.stay !== true,
   );
+  if (row.left || row.revoked) return carried.filter((each) => each.singleton === true);
+  const movable = carried.filter((each) => templateOf(rows, each)?.volumes.length === 0);
+  return movable.length === carried.length ? movable : movable.filter((each) => each.exclusive === true);
 }
 
 /** Installed machines have a pool of their own. They count where the default pool has too few silent nodes to decide by itself. */
