@@ -12,7 +12,7 @@ import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { hostKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolOf, poolRules } from "../../workloads/pool/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { hasOnlyEmptyVolumes } from "../../storage/volume/empty-volumes.ts";
+import { waitsForProof } from "../../storage/volume/empty-volumes.ts";
 import { incarnationOf, contactOf } from "../../cluster/agent/contact.ts";
 import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
 import type { Guards } from "./guards.ts";
@@ -97,12 +97,12 @@ export function needsProof(world: World, node: string): boolean {
   const { tied = [], free = [] } = Object.groupBy(rows, (row) => (isTiedByData(world, row) ? "tied" : "free"));
   // The host stays off, and so does a database whose only volume is there. That is too much to pay for work that moves anyway once the
   // node is lost.
-  return tied.length === 0 ? free.length > 0 : free.some((row) => waitsForProof(world, row));
+  return tied.length === 0 ? free.length > 0 : free.some((row) => isHeldBack(world, row));
 }
 
-function waitsForProof(world: World, row: PlacementRow): boolean {
+function isHeldBack(world: World, row: PlacementRow): boolean {
   const spec = world.get(workloads, row.workload)?.row.spec;
-  return row.exclusive === true && (spec === undefined || !hasOnlyEmptyVolumes(world, spec, row));
+  return spec === undefined ? row.exclusive === true : waitsForProof(world, spec, row);
 }
 
 /** Whether the host may have a cloud disk mounted that none of its instances uses. Only a proof lets another node have that disk. */

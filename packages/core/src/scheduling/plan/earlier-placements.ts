@@ -12,9 +12,8 @@ import { isSingleton } from "../../workloads/spec/lease.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isProvenFor } from "./home.ts";
-import { isExclusive } from "../../workloads/placement/instances.ts";
 import { findDataFolder } from "../../workloads/spec/node-folders.ts";
-import { hasOnlyEmptyVolumes, isExclusiveWithoutVolumes } from "../../storage/volume/empty-volumes.ts";
+import { waitsForProof } from "../../storage/volume/empty-volumes.ts";
 import type { Obstacle } from "./obstacle.ts";
 import { awayFromHome } from "./tied-node.ts";
 
@@ -49,14 +48,9 @@ export function findEarlierWait(
 /** Whether the instance gets no other placement until this one has ended. */
 function blocksNextPlacement(world: World, spec: WorkloadSpec, row: PlacementRow): boolean {
   if (row.ended !== null) return false;
-  // The placement may still run, but not on the instance's volumes. So only the spec's other reasons to be exclusive count.
-  if (row.hasLeftVolumes === true) return isExclusiveWithoutVolumes(spec);
-  // The placement was not made exclusive, but the spec may have changed since, and then the next one must run alone.
-  if (row.exclusive !== true) return isExclusive(spec);
-  // A node in contact will report the placement's end, so the instance waits for that.
-  if (placementPresence(world, row) === "present") return true;
-  // A silent node may still write. The instance goes on without a fence only if it leaves nothing but empty volumes there.
-  return !hasOnlyEmptyVolumes(world, spec, row);
+  // A node in contact will report the end of an exclusive placement, so the instance waits for that.
+  if (row.exclusive === true && row.hasLeftVolumes !== true && placementPresence(world, row) === "present") return true;
+  return waitsForProof(world, spec, row);
 }
 
 function lostNodeObstacle(world: World, instance: string, placement: PlacementRow): Obstacle {

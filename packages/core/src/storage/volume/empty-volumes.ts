@@ -17,6 +17,16 @@ export const tiesInstance = (world: World, volume: Volume): boolean =>
 const mayLeaveBehind = (world: World, { id, row }: Volume): boolean =>
   isKnownEmpty(world, row) && openMoveOf(world, id) === undefined && allCopyHolders(world, id).length === 0;
 
+/** Whether a placement on a silent node holds its instance back until a fence has proven its end. `spec` is the workload's present one. */
+export function waitsForProof(world: World, spec: WorkloadSpec, row: PlacementRow): boolean {
+  // The placement may still run, but not on the instance's volumes. So only the spec's other reasons to be exclusive count.
+  if (row.hasLeftVolumes === true) return isExclusiveWithoutVolumes(spec);
+  // The placement was not made exclusive, but the spec may have changed since, and then the next one must run alone.
+  if (row.exclusive !== true) return isExclusive(spec);
+  // A silent node may still write. The instance goes on without a fence only if it leaves nothing but empty volumes there.
+  return !hasOnlyEmptyVolumes(world, spec, row);
+}
+
 /** Whether the placement is exclusive only for volumes that it may leave behind. If its node is lost, it is replaced without a fence. */
 export function hasOnlyEmptyVolumes(world: World, spec: WorkloadSpec, row: PlacementRow): boolean {
   const template = templateOf(world, row);

@@ -63,6 +63,19 @@ describe("a silent node", () => {
     expect([r.orders, r.show("web").node]).toEqual([orders, "a2"]);
   });
 
+  it("with the only copy of a volume is switched off for a service that has become a singleton meanwhile", async () => {
+    r = new Rack("a1");
+    await r.run("files", {}, { volumes: [{ name: "data", path: "data", sizeBytes: 1_000, driver: "folder" }] });
+    await r.run("web", {}, { singleton: false });
+    r.join("a2");
+    r.wire("a1");
+    await silence(2_000);
+    await r.run("web", {}, { singleton: true });
+    await r.contact("a1", "lost");
+    await r.pass(60_000);
+    expect([r.orders, r.show("web").node]).toEqual([["a1 off"], "a2"]);
+  });
+
   it("is left alone if it speaks while its switch is being read", async () => {
     r.faults = { read: () => new Promise((resolve) => r.clock.after(3_000, () => resolve({ power: "on", evidence: "On" }))) };
     await silence(6_000);
