@@ -33,7 +33,7 @@ async function confirmGnb({ computers, radio, image }: ThreeHosts, version: numb
   const output = await on(
     radio,
     `dpkg-query -W -f '\${Status}\\n' docker.io hello; dpkg --audit; dpkg --verify hello
-/usr/sbin/sshd -T -C user=field,host=h,addr=192.0.2.1 | grep '^clientaliveinterval'
+/usr/sbin/sshd -T -C user=field,host=h,addr=192.0.2.1 | tr A-Z a-z | grep '^clientaliveinterval'
 cat /proc/sys/net/core/rmem_max
 readlink /dev/radio${version}
 docker run --rm --pull never ${image} echo from a container

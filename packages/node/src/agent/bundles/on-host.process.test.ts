@@ -100,7 +100,7 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     expect({ outcome, error }).toEqual({ outcome: "changed" });
     expect(await login("onramp", "sudo -n radio; radio-base; id -Gn", "onramp")).toBe("1\n1\nonramp usrp");
     expect(await login("onramp", "echo the keys of the host still hold")).toContain("still hold");
-    const asked = (user: string): string => `sshd -T -C user=${user},host=h,addr=192.0.2.1 | grep ^passwordauth`;
+    const asked = (user: string): string => `sshd -T -C user=${user},host=h,addr=192.0.2.1 | tr A-Z a-z | grep ^passwordauth`;
     expect(await on(`${asked("onramp")}; ${asked("admin")}`)).toBe("passwordauthentication yes\npasswordauthentication no");
     await expect.poll(() => on("cat /run/band || :")).toBe("78");
     expect(await on("stat -c '%U %a' /etc/radio.conf; systemctl is-enabled radio; grep -c '^onramp:\\$' /etc/shadow")).toBe(
