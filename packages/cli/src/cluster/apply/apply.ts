@@ -58,11 +58,11 @@ export const run: Run = async (call, shell) => {
     if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
     const remoteWarning = call.switched("dry-run") ? "" : await tryChangedRemote(applying, done);
     // A key can change while the file stays the same, so every run tries the repository.
-    const repositoryWarning = call.switched("dry-run")
+    const repositoryResult = call.switched("dry-run")
       ? ""
       : await tryRepository(connection.api, plan.configuration, applying.inform);
     progress.end();
-    shell.err(remoteWarning + repositoryWarning);
+    shell.err(remoteWarning + repositoryResult);
     const shown = done.changes.map((one) => ({ ...one, change: undefined, takesEffect: changeText(one.change, one) }));
     printResult(
       call,

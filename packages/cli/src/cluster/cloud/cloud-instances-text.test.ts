@@ -45,6 +45,15 @@ describe("the machines in cluster status", () => {
     expect(show({ instances: [row({}), row({ node: "n9", state: "gone" })] })).toBe("");
   });
 
+  it("that are being made say what they wait for, and count only the attempts that have failed", () => {
+    expect(show({ instances: [row({ state: "running" })] })).toBe(
+      "n4: waiting for its first boot, which installs Aether (cx23 in fsn1), since 1m 00s\n",
+    );
+    expect(show({ instances: [row({ state: "wanted", fruitless: 1 })] })).toBe(
+      "n4: waiting for the vendor to make its machine (cx23 in fsn1, after 1 failed attempt), since 1m 00s\n",
+    );
+  });
+
   it("that the vendor refuses are told with its code, its request, and what to type", () => {
     expect(show({ instances: [row({ state: "refused", held: true, fault })] })).toBe(
       "NO MACHINE FOR n4 since 1m 30s: server limit\\nreached (Quota, code resource_limit_exceeded, request r-17); " +
@@ -69,7 +78,7 @@ describe("the machines in cluster status", () => {
     const text = show({ instances: [row({ state: "stopping", why: "its node was lost" })], troubles: [trouble], targets });
     expect(text.trimEnd().split("\n")).toEqual([
       "MACHINES since 1m 30s: server limit\\nreached (Quota, code resource_limit_exceeded)",
-      "the machine of n4, attempt 2, is stopping since 1m 00s: its node was lost",
+      "the machine of n4 is stopping since 1m 00s: its node was lost",
       "load balancer front: to be changed since 5.0 s",
     ]);
   });

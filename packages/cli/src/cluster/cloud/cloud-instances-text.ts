@@ -1,5 +1,5 @@
 /** What `aether cluster status` says about the machines of a cluster in a cloud, when there is something to say. */
-import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
+import { mayLive, type CloudInstanceState } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import type { CloudInstanceAnswer, CloudInstancesAnswer } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -33,6 +33,22 @@ export function renderCloudInstances(
   return lines.map((line) => `${line}\n`).join("");
 }
 
+/** What a machine that is being made waits for. */
+const phases: Partial<Record<CloudInstanceState, string>> = {
+  wanted: "waiting for the vendor to make its machine",
+  accepted: "waiting for the vendor to start its machine",
+  running: "waiting for its first boot, which installs Aether",
+};
+
+/** Only attempts that have failed are counted, because `attempt` also counts the machines that have served. */
+export function machineText(machine: CloudInstanceAnswer | null): string {
+  if (machine === null) return "the leader has not asked for a machine yet";
+  const { state, size, zone, fruitless, fault } = machine;
+  const failures = fruitless === 0 ? "" : `, after ${counted(fruitless, "failed attempt")}`;
+  const cause = fault === null ? "" : `; ${fault.code || fault.tag}`;
+  return `${phases[state] ?? state} (${size} in ${zone}${failures})${cause}`;
+}
+
 const agentLinesMax = 5;
 
 function agentMachines(pool: string, rows: readonly CloudInstanceAnswer[]): readonly string[] {
@@ -58,7 +74,7 @@ function faultText({ tag, code, requestId, message }: Pick<Fault, "tag" | "code"
 }
 
 function instanceText(row: CloudInstanceAnswer, since: (at: number) => string, paint: Paint): readonly string[] {
-  const { node, state, fault, held, fruitless, why, tried, attempt, deleted } = row;
+  const { node, state, fault, held, fruitless, why, tried, deleted } = row;
   if (deleted !== undefined)
     return [paint("red", printable(`${deleted.summary}; ${deleted.next.when}: ${deleted.next.command}`))];
   if (held && fault !== null)
@@ -70,7 +86,10 @@ function instanceText(row: CloudInstanceAnswer, since: (at: number) => string, p
   if (state === "refused" && fault !== null)
     return [paint("yellow", `no room for ${node} in ${counted(tried.length, "place")} so far: ${printable(faultText(fault))}`)];
   if (state === "stopping" || state === "stopped" || state === "removing")
-    return [paint("yellow", `the machine of ${node}, attempt ${attempt}, is ${state} ${since(row.since)}: ${printable(why)}`)];
+    return [paint("yellow", `the machine of ${node} is ${state} ${since(row.since)}: ${printable(why)}`)];
+  // The machines of agents are counted by state, in one line for each pool.
+  if (state in phases && row.agent === undefined)
+    return [paint("yellow", printable(`${node}: ${machineText(row)}, ${since(row.since)}`))];
   return [];
 }
 

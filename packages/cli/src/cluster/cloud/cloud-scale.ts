@@ -5,6 +5,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { AgentWork } from "../provision/agents.ts";
 import type { MemberProvisioner } from "../provision/machines.ts";
 import { awaitMemberAgents, awaitOnDuty, type Scaling } from "../provision/scaling.ts";
+import { machineText } from "./cloud-instances-text.ts";
 import { refreshJournal } from "./refresh.ts";
 
 export const prepareMembers = async (s: Scaling): Promise<MemberProvisioner> => ({
@@ -35,12 +36,6 @@ async function awaitRemoved({ connection: { api }, withinMs, inform }: Scaling, 
 export async function machineOfNode(api: Api, name: string): Promise<CloudInstanceAnswer | null> {
   const { instances } = await clientOf(api).instances.list();
   return instances.find(({ node }) => node === name) ?? null;
-}
-
-export function machineText(machine: CloudInstanceAnswer | null): string {
-  if (machine === null) return "the leader has not asked for a machine yet";
-  const { state, size, zone, attempt, fault } = machine;
-  return `${state}, ${size} in ${zone}, attempt ${attempt}${fault === null ? "" : `; ${fault.code || fault.tag}`}`;
 }
 
 export function vendorFailure(

@@ -22,7 +22,8 @@ import { askDrain } from "../../base/members/drain.ts";
 import type { Replace } from "../provision/machines.ts";
 import { requireQuorumWithout } from "../vacate/quorum-without.ts";
 import { catchUpMs, confirmRemainingVolumes, undrain, vacate, type Vacating } from "../vacate/steps.ts";
-import { machineOfNode, machineText, vendorFailure } from "./cloud-scale.ts";
+import { machineText } from "./cloud-instances-text.ts";
+import { machineOfNode, vendorFailure } from "./cloud-scale.ts";
 import { checkNewMachine } from "./new-machine.ts";
 import { refreshJournal } from "./refresh.ts";
 

@@ -64,12 +64,7 @@ export async function followRestore(subject: Subject, work: RestoreWork, undoNee
   if (jobs === undefined) return;
   shell.err(formatExcluded(jobs));
   shell.err(formatKept(subject, jobs, undoNeeds));
-  shell.err(
-    await formatRestoredSecrets(
-      subject.api,
-      jobs.map(({ outcome }) => outcome),
-    ),
-  );
+  shell.err(await formatRestoredSecrets(subject.api, jobs));
   await work.followStart?.(jobs);
   if (work.nextStep !== undefined) shell.err(`${work.nextStep}\n`);
 }

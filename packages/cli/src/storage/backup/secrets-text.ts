@@ -1,11 +1,17 @@
 /** What a restore says about the secrets that go with its data. */
-import type { Outcome, SecretOutcome } from "@aether/core/internal/storage/job/shapes";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { SecretOutcome } from "@aether/core/internal/storage/job/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+
+type Restored = Pick<JobShown, "volume" | "volumeName" | "outcome">;
 
 /** Of the jobs that restore several volumes, only the last one sets the secret. */
-export async function formatRestoredSecrets(api: Api, outcomes: readonly Outcome[]): Promise<string> {
-  const all = outcomes.flatMap(({ secrets = [] }) => secrets);
+export async function formatRestoredSecrets(api: Api, jobs: readonly Restored[]): Promise<string> {
+  const all = jobs.flatMap(({ volume, volumeName = volume, outcome: { secrets = [] } }) =>
+    secrets.map((secret) => ({ ...secret, restoredVolume: volumeName })),
+  );
   const nameOf = await lookUpFullNames(
     api,
     "volume",
@@ -13,16 +19,16 @@ export async function formatRestoredSecrets(api: Api, outcomes: readonly Outcome
   );
   const restored = all.filter(({ state }) => state === "restored");
   const lastOfEach = new Map([...all, ...restored].map((secret) => [secret.path, secret]));
-  return Array.from(lastOfEach.values(), (secret) => formatSecret(secret, nameOf)).join("");
+  return Array.from(lastOfEach.values(), (secret) => formatSecret(secret, secret.restoredVolume, nameOf)).join("");
 }
 
-function formatSecret(secret: SecretOutcome, nameOf: (volume: string) => string): string {
+function formatSecret(secret: SecretOutcome, restoredVolume: string, nameOf: (volume: string) => string): string {
   const { path } = secret;
   if (secret.state === "restored") return `the secret ${path} has the value of the restored data now\n`;
   if (secret.state === "setting")
     return (
-      `the setting ${path} stays, and had another value at the time of the data; ` +
-      `if the data needs that value: aether backup restore COMMIT --only secret/${path}\n`
+      `the setting ${path} stays, and had another value at the time of the data in ${restoredVolume}; ` +
+      `if that data needs it: ${adviseOnSetting(path, secret.at)}\n`
     );
   if (secret.state === "shared")
     return (
@@ -35,4 +41,9 @@ function formatSecret(secret: SecretOutcome, nameOf: (volume: string) => string)
       `restore that volume from the same source: aether volume restore ${nameOf(secret.volume)}\n`
     );
   return `warning: the restored data came without its value of the secret ${path}; if that value was another: aether secret set ${path} -\n`;
+}
+
+function adviseOnSetting(path: string, at: number | undefined): string {
+  if (at === undefined) return "put the earlier value into your project, and deploy";
+  return `aether backup restore --at '${momentText(at)}' --only secret/${path}`;
 }

@@ -9,7 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 
 const checkMs = 30_000;
 
-/** Resolves with the warning, or with "". */
+/** Resolves with the result of the try, or with "" if there is no repository. */
 export async function tryRepository(api: Api, configuration: unknown, inform: (text: string) => void): Promise<string> {
   const location = volumeBackupIn(configuration)?.repository;
   if (location === undefined) return "";
@@ -18,7 +18,9 @@ export async function tryRepository(api: Api, configuration: unknown, inform: (t
   const checked = await orNull(clientOf(api).volumeBackups.checkRepository({ timeoutMs: checkMs }));
   if (checked?.lacksSftp !== undefined)
     return `note: ${location} was not tried, because ${checked.lacksSftp} has no sftp; install the OpenSSH client there\n`;
-  if (checked?.fault == null) return "";
+  if (checked?.checkedBy == null)
+    return `note: the cluster could not try ${location}; the first backup will show whether it works\n`;
+  if (checked.fault === null) return `${location} works, tried from ${checked.checkedBy}\n`;
   return (
     `warning: backups to ${location} fail on ${checked.checkedBy}: ${printable(checked.fault)}\n` +
     "hint: correct [volume_backup], the repository, or a key with `aether secret set`; to try again: aether cluster apply FILE\n"

@@ -5,6 +5,8 @@ import { momentText } from "../../base/terminal/moment.ts";
 const columns = 60;
 /** The last span of a log that is being copied ends with the answer, which is a little older than its printing. */
 const presentMs = 5_000;
+/** The repository cannot tell idle time from lost writes, because a node that dies has stored nothing for either. */
+const gapLegend = "a gap has no copied log: the database was down, was idle before its node was lost, or its log was lost";
 
 /** Empty without a database. `restore` is the command that takes `--at`. */
 export function formatWindow(window: RestorableWindow | undefined, restore: string, now: number): string {
@@ -23,7 +25,8 @@ export function formatWindow(window: RestorableWindow | undefined, restore: stri
     .toSorted((a, b) => a.from - b.from || a.until - b.until)
     .map(({ label, from, until }) => `  ${label.padEnd(12)}${momentText(from)} to ${momentText(until)}`);
   const picture = `  [${drawGaps(gaps, first.from, end)}] now`;
-  return ["restorable window, in UTC:", picture, ...lines, `to return to a second: ${restore} --at TIME`].join("\n");
+  const legend = gaps.length === 0 ? [] : [gapLegend];
+  return ["restorable window, in UTC:", picture, ...lines, ...legend, `to return to a second: ${restore} --at TIME`].join("\n");
 }
 
 /** A gap takes at least one column, however short it is. */

@@ -1,6 +1,8 @@
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { expect, it } from "vitest";
-import { describeServing, isAllBack } from "./bring-back.ts";
+import type { Session } from "../backup/api.ts";
+import { describeServing, isAllBack, reportRestored } from "./bring-back.ts";
 
 const api = { id: "api", name: "shop/api", application: "shop", command: "aether why shop/api", outlook: "failing" } as const;
 const frontPage: Outage = { ...api, why: "api.example.com/ answers with the status 500", rule: "route-failing" };
@@ -18,4 +20,24 @@ it("missing data or instances do", () => {
 it("says that all serves only if nothing is stopped", () => {
   expect(describeServing({ state: "serves" })).toBe(", and all serves");
   expect(describeServing({ state: "paused" })).toBe("");
+});
+
+it("says which moment a database has reached, and which volume's data had another setting", async () => {
+  const database = {
+    volume: "db.0.data",
+    volumeName: "notes/db.0.data",
+    outcome: { replayedTo: Date.UTC(2026, 10, 21, 12, 7, 2) },
+  };
+  const uploads = {
+    volume: "uploads",
+    outcome: { secrets: [{ path: "notes/GREETING", state: "setting", at: Date.UTC(2026, 10, 21, 12) }] },
+  };
+  const printed: string[] = [];
+  const session = { shell: { err: (text: string) => printed.push(text) } } as unknown as Session;
+  await reportRestored(session, [database, uploads] as unknown as JobShown[]);
+  expect(printed).toEqual([
+    "notes/db.0.data is back as of 2026-11-21 12:07:02 UTC, where its copied log ends; idle time adds nothing to the log\n",
+    "the setting notes/GREETING stays, and had another value at the time of the data in uploads; " +
+      "if that data needs it: aether backup restore --at '2026-11-21 12:00:00' --only secret/notes/GREETING\n",
+  ]);
 });

@@ -6,6 +6,7 @@ import { isUnplaceable, type VolumeRecovery } from "@aether/core/internal/storag
 import { clientOf, once } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { followJob, readCatalog, requestJob, requireSuccess, type Session } from "../backup/api.ts";
 import { awaitPromotion } from "../volume/promote.ts";
@@ -20,7 +21,7 @@ export function bringBack(
   plan: readonly VolumeRecovery[],
   isLost: RecoveryClient["isLost"],
 ): Promise<readonly NotBack[]> {
-  const { api, shell } = session;
+  const { api } = session;
   const client: RecoveryClient = {
     readVolume: (volume) => requireVolume(api, volume),
     readCatalog: (volume) => readCatalog(api, volume),
@@ -29,8 +30,7 @@ export function bringBack(
     awaitPromotion: (volume, from, to) => awaitPromotion(session, volume, from, to),
     requestJob: (volume, task, consent) => requestJob(api, volume, task, consent),
     async awaitRestore(job) {
-      const { outcome } = await awaitJob(session, job);
-      shell.err(await formatRestoredSecrets(api, [outcome]));
+      await reportRestored(session, [await awaitJob(session, job)]);
     },
     describeFailure(error) {
       if (error instanceof Failure) return error.message;
@@ -38,6 +38,16 @@ export function bringBack(
     },
   };
   return bringVolumesBack(client, plan);
+}
+
+export async function reportRestored({ api, shell }: Session, jobs: readonly JobShown[]): Promise<void> {
+  for (const { volume, volumeName = volume, outcome } of jobs) {
+    if (outcome.replayedTo === undefined) continue;
+    // Without the reason, the idle time before the loss would look like lost writes.
+    const reason = "where its copied log ends; idle time adds nothing to the log";
+    shell.err(`${volumeName} is back as of ${momentText(outcome.replayedTo)} UTC, ${reason}\n`);
+  }
+  shell.err(await formatRestoredSecrets(api, jobs));
 }
 
 /** A job that no node can take would wait for ever, and is cancelled. */

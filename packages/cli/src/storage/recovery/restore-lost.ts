@@ -23,8 +23,7 @@ import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../backup/api.ts";
 import { foreignText, newerForeignText } from "../backup/text.ts";
-import { formatRestoredSecrets } from "../backup/secrets-text.ts";
-import { awaitJob, bringBack, type NotBack } from "./bring-back.ts";
+import { awaitJob, bringBack, type NotBack, reportRestored } from "./bring-back.ts";
 
 export interface RestoredData {
   readonly volumes: readonly VolumeRecovery[];
@@ -147,10 +146,8 @@ async function restoreWhole(session: Session, application: string, sets: SetsSho
   const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body })));
   const ended = [];
   for (const job of requested?.answer.jobs ?? []) ended.push(await orNull(awaitJob(session, job)));
-  session.shell.err(
-    await formatRestoredSecrets(
-      session.api,
-      ended.flatMap((job) => job?.outcome ?? []),
-    ),
+  await reportRestored(
+    session,
+    ended.filter((job) => job !== null),
   );
 }

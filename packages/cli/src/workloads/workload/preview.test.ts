@@ -49,7 +49,7 @@ it("a dry run prints what each service and job would run", () => {
       variables  A=two\\nlines
                  KEY=\${secrets:key}
       ports      http: 80/http, at a free port of its node
-      volumes    data at /data, 2 GiB, folder
+      volumes    data at /data, 2 GiB
       readiness  GET /up on port http with Accept; every 90s, timeout 5s, grace 30s, failures 3
 
     migrate

@@ -6,6 +6,7 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { listChecks, type Check } from "@aether/core/internal/workloads/spec/checks";
 import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { isDefaultStorage } from "@aether/core/internal/workloads/spec/storage";
 import { momentText } from "../../base/terminal/moment.ts";
 import { commandText, factLines, specFacts } from "./spec-text.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
@@ -46,9 +47,7 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
     variables: Object.entries(template.environment).map(([name, text]) => `${name}=${shortened(text)}`),
     files: template.files.map(({ path, mode }) => `${path}, mode ${mode.toString(8).padStart(3, "0")}`),
     ports: portLines(spec),
-    volumes: template.volumes.map(
-      ({ name, path, sizeBytes, driver }) => `${name} ${placeText(path)}, ${volumeSizeText(sizeBytes)}, ${driver}`,
-    ),
+    volumes: template.volumes.map(volumeLine),
     mounts: template.mounts.map(({ source, path, readOnly }) => `${source} at ${path}${readOnly ? ", read-only" : ""}`),
     assets: (template.container?.assets ?? []).map(({ file, path }) => `${file.name} at ${path}`),
     backup: backup?.schedule === undefined ? [] : [`${backup.schedule.cron} (${backup.schedule.timeZone})`],
@@ -58,6 +57,12 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
     lines.map((line, at) => factLines({ [at === 0 ? key : ""]: line })),
   );
   return factLines(facts["placing"] === usualPlacing ? { ...facts, placing: "" } : facts) + listed.join("");
+}
+
+/** The cluster chooses the default storage, and the plan's stakes name a cloud disk. */
+function volumeLine(volume: Template["volumes"][number]): string {
+  const driver = isDefaultStorage(volume) ? "" : `, ${volume.driver}`;
+  return `${volume.name} ${placeText(volume.path)}, ${volumeSizeText(volume.sizeBytes)}${driver}`;
 }
 
 const placeText = (path: string): string => (path === "" ? "as a plain disk" : `at ${path}`);

@@ -34,6 +34,7 @@ const VolumeAtStake = Schema.Struct({
   newOwner: Schema.optionalKey(Text),
   insteadOf: Schema.optionalKey(Text),
   insteadOfName: Schema.optionalKey(Text),
+  cloudDiskGiB: Schema.optionalKey(Count),
   renameHint: Schema.optionalKey(Text),
   copiesOn: Schema.optionalKey(Texts),
   isSetAside: Schema.optionalKey(Schema.Boolean),

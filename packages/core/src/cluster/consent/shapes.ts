@@ -30,6 +30,8 @@ export interface VolumeAtStake {
   readonly insteadOf?: string;
   /** The full name of `insteadOf`. */
   readonly insteadOfName?: string;
+  /** Of `empty`, if it gets a cloud disk: the least size of that disk, which it may share. */
+  readonly cloudDiskGiB?: number;
   /** Of `empty` and `unused`, where a service or an application seems to have another name: what the file should say. */
   readonly renameHint?: string;
   /** Of a disk that is given up: the other nodes that have a copy. An asynchronous copy lacks the newest writes. */

@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { describe, expect, it } from "vitest";
 import { AgentLost } from "../../cluster/agent/events.ts";
+import { ClusterConfigured } from "../../cluster/cluster/events.ts";
 import { StakesShape } from "../../cluster/consent/commands.ts";
 import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-bench.ts";
@@ -29,6 +30,19 @@ describe("a workload's file", () => {
 
   it("says that a first volume starts empty, and asks nothing", () => {
     expect(new StakesBench().stakes(database)).toEqual({ lines: ["volume db.0.data starts empty"], asks: [] });
+  });
+
+  it("says that a new volume gets a cloud disk, unless it is local", () => {
+    const bench = new StakesBench(9);
+    const configuration = { cluster: { name: "home" }, cloud: { provider: "hetzner", volumes: "cloud" } };
+    bench.apply([ClusterConfigured.of("home", { configuration })]);
+    const files = {
+      "db.toml": workloadText(volumeText() + volumeText("cache", "local = true").replace('path = "data"', 'path = "cache"')),
+    };
+    expect(bench.stakes(files).lines).toEqual([
+      "volume db.0.cache starts empty",
+      "volume db.0.data starts empty, on a billed cloud disk of 10 GiB or more",
+    ]);
   });
 
   it("asks before a renamed volume leaves the data behind, and names its last backup", () => {

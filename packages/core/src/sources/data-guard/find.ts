@@ -19,6 +19,7 @@ import {
   applicationVolumeIds,
   isReader,
   isStandalone,
+  lacksDisk,
   slotOf,
   volumeIdOf,
 } from "../../workloads/spec/storage.ts";
@@ -30,6 +31,9 @@ import { routings } from "../../delivery/routing/state.ts";
 import { findShorterRetention } from "./backups.ts";
 import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
 import { adviseRename, findRenamedOwners, undoesRename } from "./renames.ts";
+import { asBorn } from "../../storage/claim/new-volume.ts";
+import { sizeForVolumes } from "../../storage/cloud-disk/size.ts";
+import type { Template } from "../../workloads/spec/spec.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
 import { findDeletedRootDisks } from "./root-disks.ts";
 
@@ -197,7 +201,8 @@ function findEmpty(
     if (next === undefined) return [];
     const leftAtRemoval = old === undefined ? findOwnUnnamed(after, next) : [];
     const fresh = plannedVolumes(next, old).filter(({ id }) => !isKept(after, next, id));
-    return fresh.flatMap(({ id, firstId, sizeBytes, isSeeded, isMachineImage }): VolumeAtStake | [] => {
+    return fresh.flatMap(({ id, firstId, entry, isSeeded, isMachineImage }): VolumeAtStake | [] => {
+      const { sizeBytes } = entry;
       const renamed = abandonedByName.get(namePart(id));
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
       const leftEarlier = leftAtRemoval.find((each) => instancePart(each) === instancePart(id));
@@ -218,6 +223,7 @@ function findEmpty(
         ...stake,
         ...fullNameOfStake(nameNewVolume, id),
         ...blank,
+        ...(lacksDisk(asBorn(after, next.spec, id, entry)) && { cloudDiskGiB: sizeForVolumes([sizeBytes]) }),
         ...(insteadOf !== undefined && {
           insteadOf,
           insteadOfName: nameVolume(insteadOf),
@@ -260,7 +266,7 @@ interface PlannedVolume {
   readonly id: string;
   /** The same volume of instance 0. */
   readonly firstId: string;
-  readonly sizeBytes: number;
+  readonly entry: Template["volumes"][number];
 }
 
 /** The volumes that `next` asks for and `old` did not. A daemon's have `*` for the node. */
@@ -271,7 +277,7 @@ function plannedVolumes(next: Claim, old: Claim | undefined): readonly PlannedVo
     const isKnown = old !== undefined && namesVolume(old, firstId);
     const planned = {
       firstId,
-      sizeBytes: entry.sizeBytes,
+      entry,
       isSeeded: entry.seed !== undefined,
       isMachineImage: entry.image !== undefined || entry.path === "/",
     };

@@ -81,7 +81,8 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   if (replay?.kind === "end" && secret?.sealed != null && continuesBackups(world, job.volume)) return undefined;
   const ofBackup = isChangedByReplay(world, job) ? undefined : reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
   const time = findTimeOfData(world, job);
-  const value = ofBackup ?? (secret === undefined || time === undefined ? undefined : findValueBefore(secret, time));
+  const ofCluster = secret === undefined || time === undefined ? undefined : findValueBefore(secret, time);
+  const value = ofBackup ?? ofCluster;
   if (value === undefined) return unknown;
   // The members must be able to open the value. In a cluster that was made from a backup, the row may still have the former cluster's key.
   const hasPresentKey = value === ofBackup && !overlapsRotation(world, job);
@@ -89,7 +90,8 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   const fingerprint = fingerprintOf(value);
   if (secret?.sealed != null && fingerprint === fingerprintOf(secret.sealed)) return undefined;
 
-  if (isSetting(path, secret)) return { outcome: { path, state: "setting" }, events: [] };
+  const known = ofCluster === undefined || time === undefined ? {} : { at: time };
+  if (isSetting(path, secret)) return { outcome: { path, state: "setting", ...known }, events: [] };
   if (hasUnrelatedUser(world, path)) return { outcome: { path, state: "shared" }, events: [] };
   const changedAt = secret?.changes[0].at ?? 0;
   const volume = listAwaitedVolumes(world, job, path).find((id) => !awaitsValue(world, id, changedAt, fingerprint));

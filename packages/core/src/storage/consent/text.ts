@@ -20,7 +20,7 @@ export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] =>
 ];
 
 export function formatVolumeAtStake(stake: VolumeAtStake): string {
-  const { owner, insteadOfName = stake.insteadOf, backups } = stake;
+  const { owner, insteadOfName = stake.insteadOf, backups, cloudDiskGiB } = stake;
   const name = nameOfStake(stake);
   if (stake.isUnreported === true)
     return `volume ${name} was empty when ${stake.node} last reported; whatever was written there since is deleted`;
@@ -39,8 +39,10 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
       return `volume ${name} stays on its disk, out of the cluster's reach (${formatData(stake)})`;
     case "handed-over":
       return `volume ${name} goes with its data from ${owner ?? "a removed application"} to ${stake.newOwner} (${formatData(stake)})`;
-    default:
-      return `volume ${name} starts empty${insteadOfName === undefined ? "" : `; the data is in ${insteadOfName}`}`;
+    default: {
+      const place = cloudDiskGiB === undefined ? "" : `, on a billed cloud disk of ${cloudDiskGiB} GiB or more`;
+      return `volume ${name} starts empty${place}${insteadOfName === undefined ? "" : `; the data is in ${insteadOfName}`}`;
+    }
   }
 }
 

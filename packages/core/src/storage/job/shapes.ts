@@ -284,8 +284,10 @@ export type CarriedSecret = typeof CarriedSecret.Type;
 
 /** What has become of a secret whose present value may not be that of the restored data. */
 export const SecretOutcome = Schema.Union([
-  /** The secret stays if the data's value is `unknown`, if it is `shared` with an application that does not use the data, or is a `setting`. */
-  Schema.Struct({ path: SecretPath, state: Schema.Literals(["restored", "unknown", "shared", "setting"]) }),
+  /** The secret stays if the data's value is `unknown`, or if it is `shared` with an application that does not use the data. */
+  Schema.Struct({ path: SecretPath, state: Schema.Literals(["restored", "unknown", "shared"]) }),
+  /** A setting stays too. `at` is the time of the data, if this cluster had the data's value then. */
+  Schema.Struct({ path: SecretPath, state: Schema.Literal("setting"), at: optional(Timestamp) }),
   /** The secret stays until `volume` is restored to the value with this fingerprint too. */
   Schema.Struct({ path: SecretPath, state: Schema.Literal("waiting"), volume: VolumeId, fingerprint: text(16) }),
 ]);

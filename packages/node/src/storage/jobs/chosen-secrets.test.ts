@@ -249,11 +249,12 @@ it("a restore of data takes a project's key back, and leaves its settings as the
   await shop.deploy(blueprint({}).replace("environment = {", vault));
   await shop.pass(60_000);
   const backup = await shop.backUp();
+  const at = catalogOf(shop.world, id).backups[0]?.at ?? Number.NaN;
   change("second");
   await shop.pass(60_000);
 
   const job = await shop.replaceData(restore, backup);
 
   expect(paths.map((path) => shop.read(path))).toEqual(["second", "first"]);
-  expect(shop.world.get(volumeJobs, job)?.row.outcome.secrets).toContainEqual({ path: paths[0], state: "setting" });
+  expect(shop.world.get(volumeJobs, job)?.row.outcome.secrets).toContainEqual({ path: paths[0], state: "setting", at });
 });
