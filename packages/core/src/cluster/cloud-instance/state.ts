@@ -79,6 +79,10 @@ export const removedForHealing = "its node was lost and is fenced";
 /** The `why` of a machine whose node is released once the machine is gone. It is stored in logs. */
 export const removedForReplacement = "an operator replaces it";
 
+/** The reasons of an agent's revocation before and after its node gets a new machine. They are stored in logs. */
+export const revokedForReplacement = "its machine is being replaced";
+export const revokedAfterReplacement = "its member has another machine";
+
 /** The `why` of a machine whose deletion the vendor has confirmed to the leader. It is stored in logs. */
 export const deletedByLeader = "deleted";
 /** The `why` of a machine that was missing twice, while the same credentials found another member's. It is stored in logs. */

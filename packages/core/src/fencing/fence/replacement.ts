@@ -13,7 +13,13 @@ import { carriesAgent, isExpectedAgent } from "../../cluster/cloud-instance/agen
 import { ReplaceInstance } from "../../cluster/cloud-instance/commands.ts";
 import { InstanceRemovalWanted, InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";
 import { releaseNode } from "../../cluster/cloud-instance/release-node.ts";
-import { cloudInstances, isDeleted, removedForReplacement, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
+import {
+  cloudInstances,
+  isDeleted,
+  removedForReplacement,
+  revokedForReplacement,
+  type CloudInstanceRow,
+} from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
 import { budgetRefusal, disruptionBeside, takeBudget } from "../../cluster/disruption/state.ts";
 import { isProvided } from "../../cluster/fence-levels/effective-levels.ts";
@@ -74,7 +80,7 @@ function replaceMissing(world: World, machine: CloudInstanceRow): Decision {
 function revokeAgent(world: World, node: string): readonly DomainEvent[] {
   const agent = world.get(agents, node)?.row;
   const isOnMachine = agent !== undefined && agentLifecycle(agent) === "active" && isProvided(world, node);
-  return isOnMachine ? [AgentRevoked.of(node, { reason: "its machine is being replaced" })] : [];
+  return isOnMachine ? [AgentRevoked.of(node, { reason: revokedForReplacement })] : [];
 }
 
 function leavingRefusal(world: World, machine: CloudInstanceRow): Rejection | null {

@@ -23,7 +23,7 @@ import { alertRuleTable } from "../alert-rule/rules.ts";
 import { because, fault, firstOf, isMild, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
 import { explainSecretChange, listSecretChanges } from "./needs.ts";
 import { findCause } from "./suspects.ts";
-import { absenceRules, explainNetwork, explainNode, fullDisk, silent, warned } from "./node-rules.ts";
+import { absenceRules, changedAddress, explainNetwork, explainNode, fullDisk, silent, warned } from "./node-rules.ts";
 import { stoppedOperation } from "./operation-rules.ts";
 import { explainCertificate, failingEntrance, noEntrance } from "./route-rules.ts";
 import { explainService, explainTakenBack } from "./service-rules.ts";
@@ -96,6 +96,7 @@ export const causes: Readonly<Record<string, Rule<string>>> = {
       { service, routes: inquiry.world.get(routings, service)?.row.routing.routes ?? [] },
       inquiry,
     ),
+  "entrance-address-changed": changedAddress,
   "certificate-ending": (host, inquiry) => {
     const certificate = inquiry.world.get(certificates, host);
     return certificate && explainCertificate(certificate, inquiry);

@@ -13,6 +13,8 @@ export interface Onset {
   readonly lastedUntil?: number;
   /** The index at which a process began that then ran steadily. */
   readonly steadyStart?: number;
+  /** Nothing until then is suspect. */
+  readonly clearedUntil?: number;
   /** What the failure says of itself: its message, and the last lines of the program. */
   readonly words?: string;
   /** It works for a while after each start, so having worked clears no definition. */

@@ -1,10 +1,12 @@
 /** `aether why`: finds the subject, runs its rules, and puts the answer together (docs/internals/monitoring.md). */
 import { services } from "../../delivery/application/state.ts";
+import { DeploymentRequested } from "../../delivery/deployment/events.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
+import { routings } from "../../delivery/routing/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { machines } from "../../metal/machine/state.ts";
-import { workloadsOf } from "../../network/status/refusals.ts";
+import { activePlacementsOf, workloadsOf } from "../../network/status/refusals.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { scopedNamesIn } from "../../workloads/names/names.ts";
@@ -18,8 +20,9 @@ import type { FindingShown } from "../finding/shapes.ts";
 import { nodesOfAlert } from "../alert/of-node.ts";
 import { alerts, firingAlerts } from "../alert/state.ts";
 import { explainCommit, explainFinding, limitsOf, listFindingsOf } from "./alert-rules.ts";
-import { allOf, isMild, isTenant, link, rootOf, type Explanation, type Inquiry } from "./chain.ts";
+import { allOf, isMild, isTenant, link, type Explanation, type Inquiry } from "./chain.ts";
 import { listCoincidences } from "./coincidences.ts";
+import { findDependencies } from "./dependencies.ts";
 import { explainInstance } from "./instance-rules.ts";
 import { withKeptCause } from "./kept-cause.ts";
 import { machineRules } from "./machine-rules.ts";
@@ -83,7 +86,14 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
   ];
   // What ends in the same cause is no further finding.
   const ends = new Set([gravest?.links.at(-1)?.index ?? gravest?.links.at(-1)?.text]);
-  const others = rest.filter(({ links }) => ends.size < ends.add(links.at(-1)?.index ?? links.at(-1)?.text).size);
+  const hasNewEnd = ({ links }: Explanation): boolean => ends.size < ends.add(links.at(-1)?.index ?? links.at(-1)?.text).size;
+  // But an application's answer names each of its parts that is down.
+  const isUnnamedPart = (each: Explanation): boolean =>
+    subject.kind === "app" &&
+    each.gravity === "down" &&
+    explanations.includes(each) &&
+    chain.every(({ thing: named }) => named !== each.links[0]?.thing);
+  const others = rest.filter((each) => hasNewEnd(each) || isUnnamedPart(each));
   const lastLines = first?.lastLines;
   const withRelation = (relation: Link["relation"]) => (each: Link) => ({ ...each, relation });
   return {
@@ -115,15 +125,31 @@ const explainListed = (listed: readonly FindingShown[], inquiry: Inquiry): reado
 
 /** A program can give wrong answers with every check passing, and whoever asks may have seen one. The suspicion is too weak for an undo. */
 function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {
-  const suspect = findCause(things, { at: inquiry.now, workedUntil: 0 }, [], inquiry);
-  if (suspect === undefined || isRollback(suspect, inquiry)) return undefined;
+  const suspect = findCause(
+    things,
+    { at: inquiry.now, workedUntil: 0, clearedUntil: findFreshStart(things, inquiry) },
+    [],
+    inquiry,
+  );
+  if (suspect === undefined) return undefined;
   const chain = suspect.links.map(({ relation, text }, at) => (at === 0 ? text : `${relation} ${text}`)).join(", ");
   return `if it misbehaves all the same, look here first: ${chain}`;
 }
 
-function isRollback(suspect: Explanation, { world }: Inquiry): boolean {
-  const [noun, id = ""] = rootOf(suspect)?.thing.split("/") ?? [];
-  return noun === "deployment" && world.get(deployments, id)?.row.cause === "rollback";
+/** When one of the subject's serving instances last started, or somebody last rolled back something that it depends on. */
+function findFreshStart(things: readonly string[], inquiry: Inquiry): number {
+  const { world, history } = inquiry;
+  const dependencies = [...findDependencies(things, inquiry)];
+  const starts = dependencies
+    .filter(([topic, { isOwn }]) => isOwn === true && topic.startsWith("work/"))
+    .flatMap(([topic]) => activePlacementsOf(world, topic.slice("work/".length)))
+    .filter((placement) => placement.row.workloadType !== "job" && isReady(world, placement))
+    .map(({ row }) => row.since);
+  const rollbacks = dependencies
+    .flatMap(([topic]) => history.of(topic, DeploymentRequested))
+    .filter(({ event }) => world.get(deployments, event.id)?.row.cause === "rollback")
+    .map(({ at }) => at);
+  return Math.max(0, ...starts, ...rollbacks);
 }
 
 /** Of mild findings the newest comes first: a release that was taken back last week is not what the person is asking about. */
@@ -168,11 +194,16 @@ function ofWork(id: string, inquiry: Inquiry): readonly Explanation[] {
 const findings: Readonly<Record<SubjectKind, (subject: Subject, inquiry: Inquiry) => Findings>> = {
   app({ id }, inquiry) {
     const parts = scopedNamesIn(inquiry.world, id).filter(({ tenant }) => sees(inquiry.caller, tenant));
-    // The longest chain begins where the visitor is, and leads through the other failing parts.
+    // Visitors notice the parts with routes. Among equals, the longest chain leads through the other failing parts.
+    const countRoutes = (part: string): number => inquiry.world.get(routings, part)?.row.routing.routes.length ?? 0;
     const explanations = parts
       .filter((part) => !isIdleReleaseJob(part.id, inquiry))
-      .flatMap((part) => inquiry.explainWork(part.id) ?? [])
-      .toSorted((a, b) => b.links.length - a.links.length);
+      .flatMap((part) => {
+        const explanation = inquiry.explainWork(part.id);
+        return explanation === undefined ? [] : { explanation, isRouted: countRoutes(part.id) > 0 };
+      })
+      .toSorted((a, b) => Number(b.isRouted) - Number(a.isRouted) || b.explanation.links.length - a.explanation.links.length)
+      .map(({ explanation }) => explanation);
     const things = parts.map(({ kind, id: part }) => `${kind === "job" ? "workload" : "app-service"}/${part}`);
     return { explanations, things };
   },

@@ -2,6 +2,7 @@
  * The events that can matter to something nearby: how each reads, how it is taken back, and how often its kind breaks something.
  * A request is not its result: it reads as done only if the log also has the event that completes it.
  */
+import { revokedAfterReplacement, revokedForReplacement } from "../../cluster/cloud-instance/state.ts";
 import { ServiceReleased } from "../../delivery/application/events.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -291,7 +292,12 @@ const readers: Readonly<Record<string, Reader>> = {
     AgentDrainCancelled: "began a drain that was cancelled",
     AgentLeft: "began a drain, and has left",
   }),
-  AgentRevoked: ofNode("was revoked"),
+  AgentRevoked: plain(weights.none, ({ id, reason }) => {
+    // The order to replace the machine is in the same entry.
+    if (reason === revokedForReplacement) return undefined;
+    return `node ${id} ${reason === revokedAfterReplacement ? "joined from a new machine" : "was revoked"}`;
+  }),
+  InstanceReplacementOrdered: order(weights.none, "is getting a new machine", { InstanceEnrolled: "got a new machine" }),
   AgentShutdownStarted: order(weights.none, "is shutting down", { AgentLeft: "was shut down" }),
   NodeLost: ofNode("was lost"),
   FenceRequested: order(weights.none, "is to be fenced", {

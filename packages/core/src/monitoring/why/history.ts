@@ -40,7 +40,17 @@ export const clusterTopic = "cluster";
 export const entrancesTopic = "entrances";
 
 const workNouns = new Set(["workload", "placement", "auction", "app-service", "deployment", "routing"]);
-const nodeNouns = new Set(["node", "agent", "fence", "power", "entrance", "network-node", "node-system", "node-reboot"]);
+const nodeNouns = new Set([
+  "node",
+  "agent",
+  "instance",
+  "fence",
+  "power",
+  "entrance",
+  "network-node",
+  "node-system",
+  "node-reboot",
+]);
 const clusterNouns = new Set(["cluster", "upgrade"]);
 
 /** These are large or frequent, and no rule reads them. */

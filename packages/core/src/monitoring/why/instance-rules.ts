@@ -57,10 +57,11 @@ import {
 import { absenceRules, explainNode, failedOperation, fullDisk, fullDiskAround } from "./node-rules.ts";
 import { isFailure, readCourse, steadyMs, type Course } from "./runs.ts";
 import { findCause } from "./suspects.ts";
-import { fullVolume } from "./volume-rules.ts";
+import { explainArrivingDisk, fullVolume } from "./volume-rules.ts";
 import { awaitsRoomText } from "../../storage/volume/fullness.ts";
 import { isPlainFolder } from "../../workloads/spec/drivers.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
+import { disksOfPlacement } from "../../storage/cloud-disk/users.ts";
 
 interface Failure {
   readonly workload: Workload;
@@ -181,9 +182,11 @@ const missingSecret: Rule<Failure> = (failure, inquiry) => {
 const awaitedService: Rule<Failure> = ({ message, template, placement }, inquiry) =>
   message.startsWith("it waits for a healthy instance") ? listUnmetNeeds(template, [placement.row.node], inquiry)[0] : undefined;
 
-const awaitedDisk: Rule<Failure> = ({ placement: { id, row } }, inquiry) => {
+const awaitedDisk: Rule<Failure> = ({ placement: { id, row }, message }, inquiry) => {
   const wait = explainAwaitedDisk(inquiry.world, row);
-  return wait === undefined ? undefined : fault(link(`placement/${id}`, wait), isTenant(inquiry) ? askOperator : "aether health");
+  if (wait !== undefined) return fault(link(`placement/${id}`, wait), isTenant(inquiry) ? askOperator : "aether health");
+  const disk = disksOfPlacement(inquiry.world, row).find((each) => message.includes(`it waits for the cloud disk ${each.id}`));
+  return disk && isActive(row) ? explainArrivingDisk(disk, row.node, inquiry) : undefined;
 };
 
 const limits = [

@@ -20,7 +20,9 @@ import { askOperator, because, change, fault, firstOf, isTenant, link, startOfSt
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
 import { explainOperation } from "./operation-rules.ts";
-import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
+import { InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";
+import { cloudInstances, revokedAfterReplacement, revokedForReplacement } from "../../cluster/cloud-instance/state.ts";
+import { PublicAddressObserved } from "../../cluster/public-address/events.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 
 const thingOf = (node: string, { world }: Inquiry): string => `${world.get(agents, node) ? "agent" : "node"}/${node}`;
@@ -48,8 +50,29 @@ const deletedMachine: Rule<string> = (node, inquiry) => {
 
 const beingReplaced: Rule<string> = (node, { world }) => {
   const machine = world.get(cloudInstances, node);
-  if (machine?.row.replacing !== true) return undefined;
-  return fault(link(`instance/${node}`, `node ${node} waits for a new machine`, machine), "aether cluster status");
+  const next = "aether cluster status";
+  if (machine?.row.replacing === true)
+    return fault(link(`instance/${node}`, `node ${node} waits for a new machine`, machine), next);
+  const agent = world.get(agents, node);
+  if (agent?.row.revoked !== true || ![revokedForReplacement, revokedAfterReplacement].includes(agent.row.reason))
+    return undefined;
+  return fault(link(`agent/${node}`, `node ${node} is joining from a new machine`, agent), next);
+};
+
+/** Why the node's public address is another than before. */
+export const changedAddress: Rule<string> = (node, inquiry) => {
+  const { history } = inquiry;
+  const [present, former] = history.of(`public-address/${node}`, PublicAddressObserved);
+  if (present === undefined || former === undefined) return undefined;
+  const thing = `instance/${node}`;
+  if (present.event.instance === former.event.instance)
+    return fault(link(thing, `the vendor gave the machine of ${node} another address`, present));
+  const text = `node ${node} got a new machine`;
+  const order = history
+    .of(nodeTopic(node), InstanceReplacementOrdered)
+    .find(({ index }) => index > former.index && index < present.index);
+  if (order === undefined) return fault(link(thing, `${text}, in place of one that was gone`, present));
+  return change(inquiry, link(thing, text, order), order);
 };
 
 const fencedByPerson: Rule<string> = (node, inquiry) => {

@@ -74,7 +74,11 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
   const birth = findBirth(things, inquiry);
   const earliest = Math.max(birth.at, (onset.workedUntil || onset.at) - lookBackMs);
   const isInTime = ({ at, index }: Logged): boolean =>
-    at >= earliest && index > birth.index && at <= onset.at && index <= (onset.index ?? Infinity);
+    at >= earliest &&
+    at > (onset.clearedUntil ?? -1) &&
+    index > birth.index &&
+    at <= onset.at &&
+    index <= (onset.index ?? Infinity);
   const dependencies = findDependencies(things, inquiry);
   const suspects = [...dependencies].flatMap(([topic, tie]) => {
     const events = inquiry.history

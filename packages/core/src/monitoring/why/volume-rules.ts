@@ -11,13 +11,26 @@ import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
-import { askOperator, because, change, fault, isTenant, link, startOfStreak, type Inquiry, type Rule } from "./chain.ts";
+import {
+  askOperator,
+  because,
+  change,
+  fault,
+  isTenant,
+  link,
+  startOfStreak,
+  type Explanation,
+  type Inquiry,
+  type Rule,
+} from "./chain.ts";
 import { nodeTopic } from "./history.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { isInNodeFolder } from "../../workloads/spec/drivers.ts";
 import { explainMissingStandby } from "../../storage/failover/standby-status.ts";
 import { wantsStandby } from "../../storage/failover/with-standby.ts";
 import { describeLostVolume } from "../../storage/backup/unavailable.ts";
+import { CloudDiskAssigned, CloudDiskOrdered, CloudDiskReported } from "../../storage/cloud-disk/events.ts";
+import { answerOf, type CloudDisk } from "../../storage/cloud-disk/state.ts";
 import { describeWaitingDisk } from "../../storage/cloud-disk/show.ts";
 
 export const volumeName = ({ world }: Inquiry, id: string): string => fullNameOfPart(world, id) ?? id;
@@ -41,6 +54,25 @@ export const waitingDisk: Rule<Volume> = (volume, inquiry) => {
   const next = isTenant(inquiry) ? askOperator : `${finding.next.when}: ${finding.next.command}`;
   return fault(link(`volume/${volume.id}`, finding.summary), next);
 };
+
+/** Why `node` has not mounted the disk yet, although no call to the vendor fails. */
+export function explainArrivingDisk({ id, row }: CloudDisk, node: string, inquiry: Inquiry): Explanation {
+  const thing = `cloud-disk/${id}`;
+  const failure = row.attachment?.node === node ? answerOf(row.attachment)?.fault : undefined;
+  if (failure != null) {
+    const next = isTenant(inquiry) ? askOperator : `aether node logs ${node}`;
+    return fault(link(thing, `${node} cannot mount the cloud disk ${id}: ${failure}`), next);
+  }
+  const next = `nothing: the instance starts by itself once ${node} has mounted the disk`;
+  const [assignment, earlier] = inquiry.history.of(thing, CloudDiskAssigned, CloudDiskOrdered);
+  const mount = inquiry.history.of(thing, CloudDiskReported).find(({ event }) => event.state.state === "mounted");
+  if (assignment === undefined || earlier === undefined || (mount?.index ?? 0) > assignment.index)
+    return fault(link(thing, `the cloud disk ${id} is on its way to ${node}`), next);
+  const move = link(thing, `the cloud disk ${id} is moving from ${earlier.event.node} to ${node}`, assignment);
+  const absence = explainNode(earlier.event.node, inquiry, absenceRules);
+  // To bring the earlier node back would not hasten the move.
+  return absence === undefined ? fault(move, next) : because(move, { ...absence, undo: undefined, next });
+}
 
 export const absentNode: Rule<Volume> = (volume, inquiry) => {
   const { id, row } = volume;

@@ -160,13 +160,31 @@ const pausedSchedule: Rule<Workload> = ({ id, row }, inquiry) => {
   return because(pause, need ?? stopped, "partial");
 };
 
+/** Instances count as ready until their node is lost, but one on a silent node serves nobody. */
+function listSilences({ id, row: { spec } }: Workload, inquiry: Inquiry): readonly Explanation[] {
+  const owner = spec.service ?? id;
+  const thing = `${spec.service === undefined ? "workload" : "app-service"}/${owner}`;
+  const nodes = nodesOf(inquiry, owner);
+  const silences = nodes.flatMap((node) => {
+    const cause = explainNode(node, inquiry, [silent]);
+    return cause === undefined
+      ? []
+      : because(link(thing, `nothing is heard of ${fullNameOf(inquiry.world, owner)} on ${node}`), cause);
+  });
+  return silences.length < nodes.length ? silences : silences.map((each) => ({ ...each, gravity: "down" }));
+}
+
 /** What is wrong with the workload's nodes, volumes and connections. */
-export function listFaultsAround({ id, row }: Workload, inquiry: Inquiry): readonly Explanation[] {
+export const listFaultsAround = (workload: Workload, inquiry: Inquiry): readonly Explanation[] => [
+  ...listSilences(workload, inquiry),
+  ...listOtherFaults(workload, inquiry),
+];
+
+function listOtherFaults({ id, row }: Workload, inquiry: Inquiry): readonly Explanation[] {
   const owner = row.spec.service ?? id;
   const nodes = nodesOf(inquiry, owner);
   const refusal = explainRefusal(owner, inquiry);
   return [
-    ...nodes.flatMap((node) => explainNode(node, inquiry, [silent]) ?? []),
     ...volumesOfWorkload(inquiry.world, id).flatMap((volume) => allOf(volumeRules, volume, inquiry)),
     ...nodes.flatMap((node) => explainNode(node, inquiry, [fullDisk]) ?? []),
     ...(refusal === undefined ? [] : [{ ...refusal, gravity: "mild" as const }]),
@@ -178,12 +196,16 @@ export function explainEnvironment(workload: Workload, inquiry: Inquiry): readon
   const { id, row } = workload;
   const owner = row.spec.service ?? id;
   if (row.wanted !== "running" || countReady(inquiry, workload) === 0) return [];
-  const findings = [
-    ...listUnmetNeeds(row.spec.template, nodesOf(inquiry, owner), inquiry),
-    ...listFaultsAround(workload, inquiry),
+  const silences = listSilences(workload, inquiry);
+  if (silences[0]?.gravity === "down") return [...silences, ...listOtherFaults(workload, inquiry)];
+  const needs = listUnmetNeeds(row.spec.template, nodesOf(inquiry, owner), inquiry);
+  const faults = [
+    ...listOtherFaults(workload, inquiry),
     ...listImpairedNeeds(row.spec.template, inquiry).map((need) => ({ ...need, gravity: "partial" as const })),
   ];
-  return findings.map((finding) => reword(finding, (text) => `${fullNameOf(inquiry.world, owner)} is ready, but ${text}`));
+  const despiteReadiness = (finding: Explanation): Explanation =>
+    reword(finding, (text) => `${fullNameOf(inquiry.world, owner)} is ready, but ${text}`);
+  return [...needs.map(despiteReadiness), ...silences, ...faults.map(despiteReadiness)];
 }
 
 /** Why the git source that owns this object does not apply its newest commit. */

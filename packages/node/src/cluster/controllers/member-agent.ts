@@ -11,6 +11,7 @@ import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { tokens } from "@aether/core/internal/cluster/agent-token/state";
 import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import { revokedAfterReplacement } from "@aether/core/internal/cluster/cloud-instance/state";
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
@@ -134,7 +135,7 @@ async function takeStep(
     case "forget-token":
       return file && { ...file, token: null };
     case "revoke-earlier":
-      await submit(o, RevokeAgent.of(name, { reason: "its member has another machine" }));
+      await submit(o, RevokeAgent.of(name, { reason: revokedAfterReplacement }));
       return null;
     case "shut-down":
       // No drain: the duty of a member's agent follows the member's, which would undo it.

@@ -235,7 +235,9 @@ describe("a service", () => {
     const site = await serving(serviceText(1) + db);
     await site.fail("web-r1", exited(1));
     await site.order("ScaleService", "db", { total: 0, floor: 0, cause: "" });
-    expect((await site.ask("shop")).others.map(({ text }) => text)).toEqual([expect.stringMatching(/^shop\/web answers 503/)]);
+    const { chain, others } = await site.ask("shop");
+    expect(chain[0]?.text).toMatch(/^shop\/web answers 503/);
+    expect(others.map(({ text }) => text)).toEqual(["shop/db has no instances"]);
   });
 
   it("that answers with errors blames its release only if that has never answered without them", async () => {

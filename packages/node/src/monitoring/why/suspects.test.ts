@@ -140,6 +140,28 @@ describe("after a rollback", () => {
   });
 });
 
+describe("the note of a healthy application", () => {
+  it("names no change with which it has since started", async () => {
+    const site = await serving();
+    await site.deploy(shop(2));
+    await site.pass(20_000);
+    await site.deploy(shop(2, 2));
+    await site.pass(60_000);
+    expect(await site.ask("web")).not.toHaveProperty("note");
+  });
+
+  it("names no change from before a rollback of a service that it uses", async () => {
+    const site = await serving();
+    await site.deploy(shop().replace('name = "api"', 'name = "api"\nenvironment = { MODE = "b" }'));
+    await site.pass(20_000);
+    await site.deploy(shop(2).replace('name = "api"', 'name = "api"\nenvironment = { MODE = "b" }'));
+    await site.pass(20_000);
+    await site.order("RevertService", "db");
+    await site.pass(300_000);
+    expect(await site.ask("web")).not.toHaveProperty("note");
+  });
+});
+
 it("does not suspect a change of another service's routes on another host", async () => {
   const both = (path: string) => serviceText(1) + serviceText(1, "", "0", "wiki").replace('.com" }', `.com", path = "${path}" }`);
   const site = await serving(both("/a"));

@@ -53,17 +53,8 @@ export class WhySite extends Site {
   }
 
   override apply(events: readonly DomainEvent[]): void {
-    const index = this.world.index + 1;
     this.log ??= new Map();
-    this.log.set(index, {
-      index,
-      term: 1,
-      kind: "events",
-      at: this.clock.now(),
-      actor: this.actor ?? operator,
-      cause: "",
-      events,
-    });
+    recordEntry(this.log, this, events, this.actor ?? operator);
     super.apply(events);
   }
 
@@ -85,18 +76,12 @@ export class WhySite extends Site {
   }
 
   get source(): LogSource {
-    const { world, first } = this;
-    const entryAt = (index: number): RecordedEntry =>
-      this.log?.get(index) ?? { index, term: 1, kind: "noop", at: 0, actor: operator, cause: "", events: [] };
+    const source = logSourceOf(this.world, this.log, this.first);
     return {
-      world,
-      applied: world.index,
-      stats: () => ({ first, historyFirst: first, rows: 0, inFlight: 0, sessions: 0, flushed: 0 }),
-      entries: async (from, limit) => {
+      ...source,
+      entries: (...range) => {
         this.pages++;
-        if (from < first) return { compacted: true, first };
-        const entries = Array.from({ length: Math.min(limit, world.index - from + 1) }, (_, at) => entryAt(from + at));
-        return { entries, next: from + entries.length, first, applied: world.index };
+        return source.entries(...range);
       },
     };
   }
@@ -114,4 +99,25 @@ export class WhySite extends Site {
     const lines = chain.map(({ relation, text }) => (relation === "symptom" ? text : `${relation} ${text}`));
     return [...lines, undo === null ? `(${cause})` : `undo: ${undo.replace(/--at-index \d+/, "--at-index N")}`].join("\n");
   }
+}
+
+/** Call it before the site applies the events. */
+export function recordEntry(log: Map<number, RecordedEntry>, site: Site, events: readonly DomainEvent[], actor: Identity): void {
+  const index = site.world.index + 1;
+  log.set(index, { index, term: 1, kind: "events", at: site.clock.now(), actor, cause: "", events });
+}
+
+export function logSourceOf(world: Site["world"], log: ReadonlyMap<number, RecordedEntry> | undefined, first = 1): LogSource {
+  const entryAt = (index: number): RecordedEntry =>
+    log?.get(index) ?? { index, term: 1, kind: "noop", at: 0, actor: operator, cause: "", events: [] };
+  return {
+    world,
+    applied: world.index,
+    stats: () => ({ first, historyFirst: first, rows: 0, inFlight: 0, sessions: 0, flushed: 0 }),
+    entries: async (from, limit) => {
+      if (from < first) return { compacted: true, first };
+      const entries = Array.from({ length: Math.min(limit, world.index - from + 1) }, (_, at) => entryAt(from + at));
+      return { entries, next: from + entries.length, first, applied: world.index };
+    },
+  };
 }
