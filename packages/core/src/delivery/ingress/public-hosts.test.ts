@@ -5,6 +5,8 @@ import { RecordPublicAddress } from "../../cluster/public-address/commands.ts";
 import { PublicAddressObserved } from "../../cluster/public-address/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { AlertBench, minutes } from "../../monitoring/alert-evaluation/testing/alert-bench.ts";
+import { AcknowledgeAlerts } from "../../monitoring/alert/commands.ts";
+import { evaluateHealth } from "../../monitoring/health/verdict.ts";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { routeAddresses } from "../routing/addresses.ts";
 import { anyHost } from "../routing/plan.ts";
@@ -69,6 +71,25 @@ describe("the address for DNS records", () => {
     expect(bench.firing).toEqual(["entrance-address-changed:a1 warning"]);
     bench.wait(minutes(62));
     expect(bench.firing).toEqual([]);
+  });
+
+  it("raises an alert that says how it ends, and that an acknowledgement ends until the next change", () => {
+    const { bench } = entranceAfter(machine, observed("i-1", "203.0.113.6"), observed("i-2", "203.0.113.7"));
+    const listReasons = () => evaluateHealth(bench.world, 1).reasons;
+    expect(listReasons()).toMatchObject([
+      {
+        summary: expect.stringContaining("ends after an hour"),
+        remedies: [{ command: "aether ingress list" }, { command: "aether alert ack entrance-address-changed:a1" }],
+      },
+    ]);
+    bench.do(AcknowledgeAlerts.of("entrance-address-changed:a1", { note: "" }));
+    bench.pass();
+    expect(listReasons()).toEqual([]);
+    bench.wait(minutes(5));
+    expect(listReasons()).toEqual([]);
+    bench.apply(observed("i-2", "203.0.113.8"));
+    bench.wait(minutes(1));
+    expect(listReasons()).toMatchObject([{ summary: expect.stringContaining("to 203.0.113.8"), acknowledged: false }]);
   });
 
   it("is the load balancer's, whatever becomes of the machines", () => {

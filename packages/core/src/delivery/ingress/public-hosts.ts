@@ -2,8 +2,10 @@
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { publicAddresses } from "../../cluster/public-address/state.ts";
 import { createdResourcesIn } from "../../config/created-resources.ts";
+import { alertId } from "../../kernel/alert-id.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
+import { alerts } from "../../monitoring/alert/state.ts";
 import type { EntranceRow } from "./state.ts";
 import { describeAddressChange, type AddressChange } from "./address-change.ts";
 
@@ -19,11 +21,12 @@ export function findAddressChange(world: World, node: string, { settings }: Entr
   return isBalanced ? undefined : { from: observed.row.former, to: observed.row.address, at: observed.at };
 }
 
-/** The cluster cannot see whether the records were updated. So the alert lasts long enough to be sent, and then ends by itself. */
+/** The cluster cannot see whether the records were updated. So the alert ends when a person says so, or once it has had time to be sent. */
 const alertMs = 3_600_000;
+const rule = "entrance-address-changed";
 
 export const entranceAddressChanged: Condition<EntranceRow> = {
-  name: "entrance-address-changed",
+  name: rule,
   about: "the public address of an entrance without a load balancer has changed in the last hour",
   severity: "warning",
   forMs: 0,
@@ -32,6 +35,13 @@ export const entranceAddressChanged: Condition<EntranceRow> = {
   check: (row, node, world, now) => {
     const change = findAddressChange(world, node, row);
     if (change === undefined || now - change.at >= alertMs) return null;
-    return { summary: describeAddressChange(node, change), next: { when: "for all addresses", command: "aether ingress list" } };
+    const id = alertId(rule, node);
+    const acknowledgedAt = world.get(alerts, id)?.row.acknowledged?.at ?? -Infinity;
+    if (acknowledgedAt >= change.at) return null;
+    return {
+      summary: `${describeAddressChange(node, change)}; this warning ends after an hour, or when you acknowledge it`,
+      next: { when: "for all addresses", command: "aether ingress list" },
+      alternatives: [{ when: "once the records are updated", command: `aether alert ack ${id}` }],
+    };
   },
 };
