@@ -82,10 +82,7 @@ export const monitoringModule = defineModule({
     serve(verdictHandlers, ({ store, observer, operations, watching }) => ({
       store,
       observer,
-      readTraffic: () => ({
-        now: operations.clock(),
-        seriesOf: (service: string, lastMs: number) => watching.telemetry.ownTraffic(service, lastMs),
-      }),
+      readTraffic: () => ({ now: operations.clock(), failedRoundsOf: watching.telemetry.failedRoundsOf }),
     }));
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
     serve([rehearsalHandler(), servingHandler()], (s) => ({ ...s.operations, agents: s.agents }));

@@ -22,6 +22,7 @@ import { waitFor } from "../../base/terminal/wait.ts";
 
 /** Members take about this long to notice one that has just died. */
 const noticeMs = 5_000;
+const outageRules = new Set(["service-down", "route-failing"]);
 
 export const run: Run = async (call, shell) => {
   const context = await resolveContext(call, shell);
@@ -48,9 +49,15 @@ export const run: Run = async (call, shell) => {
   const isStale = memberVerdict !== null && !memberVerdict.quorum.holds;
   printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
   if (isStale) shell.err(staleNote);
-  for (const note of memberVerdict?.notes ?? []) shell.err(`note: ${printable(note)}\n`);
+  for (const note of chooseNotes(verdict)) shell.err(`note: ${printable(note)}\n`);
   return chooseExit(call, verdict);
 };
+
+/** In an outage, routine notes would bury what matters. */
+export function chooseNotes({ reasons, notes = [] }: Pick<Verdict, "reasons" | "notes">): readonly string[] {
+  const isOutage = reasons.some(({ severity, rule }) => severity === "critical" || outageRules.has(rule));
+  return isOutage && notes.length > 1 ? [`${notes.length} notes are left out; to see them: aether health -o json`] : notes;
+}
 
 function chooseExit(call: Invocation, verdict: Verdict): number {
   if (verdict.status === "down") return exit.notReady;

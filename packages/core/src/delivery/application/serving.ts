@@ -91,7 +91,7 @@ export function listToVisit(world: World, ids: readonly string[], now: number): 
 }
 
 /** The services of a Compose project reach each other without declaring it, so each may need all of its application. */
-function listCompanions(world: World, id: string): readonly string[] {
+export function listCompanions(world: World, id: string): readonly string[] {
   return [...new Set([...listInScope(world, { workloads: [id] }), ...listNeeded(world, id)])];
 }
 

@@ -1,43 +1,138 @@
 /**
- * Notes of `aether health` about services none of whose requests succeeds. The rule `route-failing` leaves out a single client who repeats
- * one path, because anybody could page the operator in that way. But that client may be the only visitor, and a note pages nobody.
+ * Adds to a verdict the services that do not serve and have no alert. An alert waits for its rule's time, and leaves out a single client who
+ * repeats one path, because anybody could page the operator in that way. `aether health` pages nobody, so it warns of both at once.
  */
-import { listToVisit } from "../../delivery/application/serving.ts";
+import type { Outage } from "../../delivery/application/outage.ts";
+import { serviceDown } from "../../delivery/application/conditions.ts";
+import { decideServing, listCompanions, listToVisit, visitFor } from "../../delivery/application/serving.ts";
+import { services } from "../../delivery/application/state.ts";
+import { failsForOneClient } from "../../delivery/routing/clients.ts";
+import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { routings } from "../../delivery/routing/state.ts";
-import { alertId } from "../../kernel/alert-id.ts";
+import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
+import { alertId, subjectOf } from "../../kernel/alert-id.ts";
+import { nodeOrigin } from "../../kernel/condition.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 import type { World } from "../../kernel/world.ts";
-import { fullNameOf } from "../../workloads/names/names.ts";
-import { firingRow } from "../alert/state.ts";
-import type { TrafficSeries } from "../telemetry/routes.ts";
-import type { Verdict } from "./shapes.ts";
+import { isDown, traceWork } from "../../scheduling/workload/trace.ts";
+import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
+import { isActive, isUnready, placements } from "../../workloads/placement/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { alertRuleTable } from "../alert-rule/rules.ts";
+import { alerts, isCovered, silencePatterns } from "../alert/state.ts";
+import type { Reason, Verdict } from "./shapes.ts";
+import { buildReason, withStatus } from "./wording.ts";
 
-type Series = Pick<TrafficSeries, "stepMs" | "requests" | "errors">;
+/** What the entrances have counted of a service from `since` until they were next read. */
+export interface FailedRound {
+  readonly since: number;
+  readonly traffic: Traffic;
+}
 
 /** What this member has counted at the entrances, which is in no row. */
 export interface RecentTraffic {
   readonly now: number;
-  readonly seriesOf: (service: string, lastMs: number) => Series;
+  /** The newest rounds with errors. A round in which all requests have succeeded ends them. */
+  readonly failedRoundsOf: (service: string) => readonly FailedRound[];
 }
 
-const windowMs = 60_000;
-/** Fewer requests say nothing. */
-const requestsMin = 5;
+type Reader = Pick<Identity, "role">;
 
-/** A service that has an alert for its errors gets no note. Nor does one that is down, stopped or in maintenance. */
-export function withFailingServices(world: World, verdict: Verdict, { now, seriesOf }: RecentTraffic): Verdict {
-  const failing = Array.from(world.all(routings), ({ id }) => id)
-    .filter((id) => countFailuresInRow(seriesOf(id, windowMs)) >= requestsMin)
-    .filter((id) => firingRow(world, alertId("route-failing", id)) === undefined);
-  const notes = listToVisit(world, failing, now).map((id) => {
-    const name = fullNameOf(world, id);
-    return `${name} is failing: it answers all of its requests with an error; see: aether why ${name}`;
+const routeFailing = "route-failing";
+/** Without a later visitor, failed requests count for so long, as they do for the alert. */
+const rememberedMs = 300_000;
+/** The entrances and a service's clients need a moment to follow a change. */
+const settleMs = 5_000;
+/** Fewer may be an accident. */
+const errorsMin = 3;
+const namedMax = 3;
+
+export function withFailingServices(world: World, verdict: Verdict, traffic: RecentTraffic, reader: Reader): Verdict {
+  // Without a quorum, nobody records which instances are ready.
+  if (!verdict.quorum.holds) return verdict;
+  const { now } = traffic;
+  const ids = Array.from(world.all(services), ({ id }) => id);
+  const down = ids.flatMap((id) => findDown(world, id, now) ?? []);
+  const failing = ids.flatMap((id) => findFailing(world, id, traffic, reader) ?? []);
+  // Every release and restart passes through a start, so a start counts only beside a finding about a node.
+  const hasNodeFinding = verdict.reasons.some(({ origin }) => origin?.startsWith(nodeOrigin("")));
+  const { passing = [], harmful = [] } = Object.groupBy(down, ({ id, outlook }) => {
+    const isOrdinary = outlook === "starting" && !hasNodeFinding;
+    return isOrdinary || traceWork(world, id, now).isPlanned === true ? "passing" : "harmful";
   });
-  return notes.length === 0 ? verdict : { ...verdict, notes: [...notes, ...(verdict.notes ?? [])] };
+  const reasons = [...verdict.reasons, ...toReason(serviceDown.name, harmful), ...toReason(routeFailing, failing)];
+  const notes = [...toReason(serviceDown.name, passing).map(({ summary }) => summary), ...(verdict.notes ?? [])];
+  return withStatus({ ...verdict, reasons, ...(notes.length > 0 && { notes }) });
 }
 
-/** The requests since the last step in which one has succeeded. The series has rates per second. */
-function countFailuresInRow({ stepMs, requests, errors }: Series): number {
-  const lastServed = requests.findLastIndex((rate, step) => (rate ?? 0) > (errors[step] ?? 0));
-  const rates = errors.slice(lastServed + 1).reduce<number>((sum, rate) => sum + (rate ?? 0), 0);
-  return (rates * stepMs) / 1_000;
+/** Here and in {@link findFailing}, `why` is a whole sentence. */
+function findDown(world: World, id: string, now: number): Outage | undefined {
+  const service = world.get(services, id);
+  if (service === undefined || !isDown(world, id) || isLeftToAlerts(world, serviceDown.name, id)) return undefined;
+  if (serviceDown.check(service.row, id, world, now) === null) return undefined;
+  const [outage] = decideServing(world, [id], new Map(), now).outages;
+  return outage && { ...outage, why: `service ${outage.name} ${describeDown(world, outage)}` };
+}
+
+/** An instance also counts as starting while it finds no node, gets no disk or fails its checks. None of these is sure to end. */
+function describeDown(world: World, { id, outlook, why }: Outage): string {
+  const [instance] = listActive(world, id);
+  if (outlook !== "starting" || instance === undefined) return `is down: ${why}`;
+  const obstacle = explainAwaitedDisk(world, instance.row);
+  const progress = obstacle ?? (instance.row.report?.state.message || why);
+  const isHindered = obstacle !== undefined || isUnready(instance.row);
+  return isHindered ? `is down: ${progress}` : `is down, and is starting by itself: ${progress}`;
+}
+
+function findFailing(world: World, id: string, { now, failedRoundsOf }: RecentTraffic, reader: Reader): Outage | undefined {
+  const recent = failedRoundsOf(id).filter(({ since }) => now - since <= rememberedMs);
+  if (recent.length === 0 || isLeftToAlerts(world, routeFailing, id) || listToVisit(world, [id], now).length === 0)
+    return undefined;
+  const settledAt = findLastChange(world, id) + settleMs;
+  const visitors = recent
+    .filter(({ since }) => since >= settledAt)
+    .reduce((sum, round) => addTraffic(sum, round.traffic), noTraffic);
+  if (visitors.errors < errorsMin) return undefined;
+  const visit = visitFor(reader, { visitors, frontPages: [] });
+  const [outage] = decideServing(world, [id], new Map([[id, visit]]), now).outages;
+  return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
+}
+
+/** The client may be the only visitor or a scanner, which only a person can tell apart. */
+function describeErrors(visitors: Traffic): string {
+  const { errors, requests, failedPaths = [] } = visitors;
+  const who = failsForOneClient(visitors) ? ", all from one client" : "";
+  const where = failedPaths.length > 0 ? `, at ${failedPaths.join(" and ")}` : "";
+  return `has failed ${errors} of its last ${requests} requests${who}${where}`;
+}
+
+/** Errors from before a change of the routes, or of an instance that the service may need, are those of an outage that has ended. */
+function findLastChange(world: World, id: string): number {
+  const instances = listCompanions(world, id).flatMap((each) => listActive(world, each));
+  const times = instances.filter((instance) => isReady(world, instance)).map(({ at }) => at);
+  return Math.max(world.get(routings, id)?.at ?? 0, ...times);
+}
+
+const listActive = (world: World, service: string) =>
+  world
+    .by(workloads, "service", service)
+    .flatMap(({ id }) => world.by(placements, "workload", id))
+    .filter(({ row }) => isActive(row));
+
+/** Whether an alert names the service already, or the operator wants to hear nothing of it. */
+function isLeftToAlerts(world: World, rule: string, service: string): boolean {
+  if (world.get(alertRuleTable, rule)?.row.enabled === false) return true;
+  if (isCovered(silencePatterns(world), alertId(rule, service))) return true;
+  return world.by(alerts, "firing", rule).some(({ id, row }) => subjectOf(id) === service || row.subjects.includes(service));
+}
+
+/** One reason for all. It has no origin, because at the head of a node's findings it would hide their remedy. */
+function toReason(rule: string, [first, ...others]: readonly Outage[]): readonly Reason[] {
+  if (first === undefined) return [];
+  const names = others.map(({ name }) => name);
+  const summary = names.length === 0 ? first.why : `${first.why}; likewise ${someOf(names, namedMax)}`;
+  const next = { when: "to see why", command: `aether why ${first.name}` };
+  return [buildReason(rule, "warning", { summary, next, effect: "visitors" }, { noun: services.name, id: first.id })];
 }

@@ -7,7 +7,6 @@ import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-sha
 import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import { listFindings } from "@aether/core/internal/monitoring/finding/list";
 import { shownState, describeProblem } from "@aether/core/internal/monitoring/finding/shown-state";
-import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { groupsFor } from "@aether/core/internal/monitoring/receiver/pending-notifications";
 import type { ReceiverRow } from "@aether/core/internal/monitoring/receiver/state";
@@ -327,37 +326,4 @@ it("health lists alike services by the names that their owners know", async () =
   site.reportEntrance("failed");
   await site.pass(35_000);
   expect(evaluateHealth(site.world, 1).reasons[0]?.summary).toContain("likewise news/web, pay/web");
-});
-
-describe("health's note about a failing service", () => {
-  /** `requests` and `errors` are per second, in steps of 10 s. */
-  function listNotes({ world, clock }: WatchedSite, requests: (number | null)[], errors: (number | null)[]) {
-    const traffic = { now: clock.now(), seriesOf: () => ({ stepMs: 10_000, requests, errors }) };
-    return withFailingServices(world, { ...evaluateHealth(world, 1), notes: [] }, traffic).notes;
-  }
-
-  it("names a service whose only visitor gets nothing but errors, which pages nobody", async () => {
-    const site = await serving();
-    await site.visit(4, client(0, 50, { errors: 50, path: "/cgi-bin/notes" }));
-    expect(site.findings).toEqual([]);
-    expect(listNotes(site, [5, 5, null], [0, 5, null])).toEqual([
-      "shop/web is failing: it answers all of its requests with an error; see: aether why shop/web",
-    ]);
-  });
-
-  it.each([
-    ["others are served", [50, 50], [49, 49]],
-    ["it has recovered", [5, 5], [5, 0]],
-    ["only a few requests have come", [0.2, 0.2], [0.2, 0.2]],
-  ])("is absent if %s", async (_, requests, errors) => {
-    expect(listNotes(await serving(), requests, errors)).toEqual([]);
-  });
-
-  it("is absent beside an alert, and in maintenance", async () => {
-    const alerted = await serving();
-    await alerted.visit(3, failing);
-    const maintained = await serving();
-    await maintained.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
-    for (const site of [alerted, maintained]) expect(listNotes(site, [5], [5])).toEqual([]);
-  });
 });

@@ -12,8 +12,8 @@ export const verdictHandlers: readonly Handler<{
   /** Absent at a member that has restarted without a quorum, which counts no requests. */
   readonly readTraffic?: () => RecentTraffic;
 }>[] = [
-  handle(verdictRoutes.routes.get, ({ store, observer, readTraffic }) => {
+  handle(verdictRoutes.routes.get, ({ store, observer, readTraffic }, { caller }) => {
     const verdict = withChecklistNotes(store.world, evaluateHealth(store.world, store.applied, observer.now()));
-    return readTraffic === undefined ? verdict : withFailingServices(store.world, verdict, readTraffic());
+    return readTraffic === undefined ? verdict : withFailingServices(store.world, verdict, readTraffic(), caller);
   }),
 ];

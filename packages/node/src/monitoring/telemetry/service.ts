@@ -124,6 +124,8 @@ export class TelemetryService {
 
   readonly trafficTotalOf: TrafficHistory["totalOf"] = (service, tenant) => this.#traffic.totalOf(service, tenant);
 
+  readonly failedRoundsOf: TrafficHistory["failedRoundsOf"] = (service) => this.#traffic.failedRoundsOf(service);
+
   readonly onTraffic: TrafficHistory["onRound"] = (listener) => this.#traffic.onRound(listener);
 
   get usage(): UsageParts {

@@ -24,6 +24,7 @@ function shop() {
   return {
     world,
     asked,
+    history,
     round: (...readings: TrafficReading[]) => ((next = readings), history.round((now += 10_000))),
     last: (steps: number, name = "shop") => history.series(name, now, steps * 10_000),
   };
@@ -42,6 +43,17 @@ it("the entrances' counters become rates and latencies; what a silent entrance h
     errors: [null, 1, 0, 0, 0, null],
     p95Ms: [null, 20, 20, 20, null, null],
   });
+});
+
+it("keeps the rounds with errors while nobody visits, until a round has only successes", async () => {
+  const { round, history } = shop();
+  for (const requests of [0, 2, 2, 3]) await round(reading("a", requests, requests));
+  expect(history.failedRoundsOf("shop")).toMatchObject([
+    { since: t0 + 10_000, traffic: { errors: 2 } },
+    { since: t0 + 30_000, traffic: { errors: 1 } },
+  ]);
+  await round(reading("a", 4, 3));
+  expect(history.failedRoundsOf("shop")).toEqual([]);
 });
 
 it("a new service does not get the traffic of a removed one of its name", async () => {

@@ -12,12 +12,14 @@ import {
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-series";
 import type { World } from "@aether/core/internal/kernel/world";
+import type { FailedRound } from "@aether/core/internal/monitoring/health/failing-services";
 import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { TrafficRound } from "@aether/core/internal/monitoring/alert-evaluation/traffic-evaluator";
 
 /** With the most routings that a cluster can have, each is read in every fourth round. */
 const routingsPerRound = 250;
+const failedRoundsMax = 6;
 
 /** `at` is cluster time. */
 export type TrafficListener = (round: TrafficRound, at: number) => void;
@@ -31,6 +33,8 @@ interface Kept {
   readonly readAt: Map<string, number>;
   /** All that this member has seen the entrances count. */
   total: Traffic;
+  /** The newest last. A round in which all requests have succeeded empties it. */
+  failedRounds: readonly FailedRound[];
   /** Its `describeTotals`, while nobody visits it. */
   idleTotals?: string | undefined;
 }
@@ -85,6 +89,8 @@ export class TrafficHistory {
       kept.idleTotals = isIdle ? totals.get(name) : undefined;
       kept.total = addTraffic(kept.total, counted);
       if (since > -Infinity) kept.series.add(since, at, figuresOf(perSecond));
+      if (counted.errors > 0) kept.failedRounds = [...kept.failedRounds, { since, traffic: counted }].slice(-failedRoundsMax);
+      else if (counted.requests > 0) kept.failedRounds = [];
       // An entrance's first reading only sets its start, and says nothing of the service.
       if (since > -Infinity || readings.length === 0) round.set(name, counted);
     }
@@ -99,6 +105,10 @@ export class TrafficHistory {
     const columns = isCurrent ? kept.series.read(now, lastMs) : [];
     const named = trafficColumns.map((name, at) => [name, columns[at] ?? times.map(() => null)]);
     return { service, stepMs, times, ...Object.fromEntries(named) } as TrafficSeries;
+  }
+
+  failedRoundsOf(service: string): readonly FailedRound[] {
+    return this.#kept.get(service)?.failedRounds ?? [];
   }
 
   /** Undefined unless the service has routes, and they are this tenant's. */
@@ -137,6 +147,7 @@ export class TrafficHistory {
           series: new RecentSeries(trafficColumns.length),
           readAt: new Map(),
           total: noTraffic,
+          failedRounds: [],
         });
       yield;
     }

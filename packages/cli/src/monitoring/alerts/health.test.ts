@@ -1,0 +1,16 @@
+import { buildReason } from "@aether/core/internal/monitoring/health/wording";
+import { expect, it } from "vitest";
+import { chooseNotes } from "./health.ts";
+
+const notes = ["there are no signers", "no receiver gets the alerts"];
+const leftOut = ["2 notes are left out; to see them: aether health -o json"];
+const finding = { summary: "something is wrong", next: { when: "to see why", command: "aether why shop" } };
+
+it.each([
+  ["quorum-margin", "critical", leftOut],
+  ["service-down", "warning", leftOut],
+  ["route-failing", "warning", leftOut],
+  ["disk", "warning", notes],
+] as const)("routine notes give way to an outage only: %s, %s", (rule, severity, shown) => {
+  expect(chooseNotes({ reasons: [buildReason(rule, severity, finding)], notes })).toEqual(shown);
+});

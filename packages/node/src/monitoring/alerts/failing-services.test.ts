@@ -1,0 +1,126 @@
+/** What `aether health` says of a service that does not serve, while no alert does. */
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
+import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
+import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { describe, expect, it } from "vitest";
+import { serviceText } from "../../delivery/deployments/testing/site.ts";
+import { client, failing, serving, withDatabase, type WatchedSite } from "./testing/watched-site.ts";
+
+const roundMs = 10_000;
+const onlyVisitor = client(0, 6, { errors: 6, path: "/cgi-bin/notes" });
+
+/** `traffic` is that of `web`, in the round that began at `since`. */
+function askHealth(site: WatchedSite, traffic?: Traffic, { since = site.clock.now() - roundMs, reader = operator } = {}) {
+  const failedRoundsOf = (service: string) => (service === "web" && traffic !== undefined ? [{ since, traffic }] : []);
+  return withFailingServices(site.world, evaluateHealth(site.world, 1), { now: site.clock.now(), failedRoundsOf }, reader);
+}
+
+describe("failing requests", () => {
+  it("of the only visitor are a warning that says who and where, and page nobody", async () => {
+    const site = await serving();
+    await site.visit(4, onlyVisitor);
+    expect(site.findings).toEqual([]);
+    expect(askHealth(site, onlyVisitor)).toMatchObject({
+      status: "warning",
+      headline: "shop/web has failed 6 of its last 6 requests, all from one client, at /cgi-bin/notes",
+      reasons: [{ next: { command: "aether why shop/web" }, alert: null }],
+    });
+  });
+
+  it("show a viewer no path, which may hold a token", async () => {
+    const verdict = askHealth(await serving(), onlyVisitor, { reader: { ...operator, role: "viewer" } });
+    expect(verdict.headline).toBe("shop/web has failed 6 of its last 6 requests, all from one client");
+  });
+
+  it.each([
+    ["most requests are served", client(0, 50, { errors: 5 })],
+    ["only two have failed", client(0, 2, { errors: 2 })],
+  ])("do not count if %s", async (_, traffic) => {
+    expect(askHealth(await serving(), traffic).status).toBe("healthy");
+  });
+
+  it("do not count from before a release, or from before a restart of the database", async () => {
+    const site = await serving(withDatabase);
+    for (const change of [withDatabase.replace('["db"]\ncpu', '["db", "2"]\ncpu'), serviceText(2, 'uses = ["db"]')]) {
+      const since = site.clock.now() - roundMs;
+      expect(askHealth(site, onlyVisitor, { since }).status).toBe("warning");
+      await site.deploy(change);
+      await site.pass(70_000);
+      expect(askHealth(site, onlyVisitor, { since }).status).toBe("healthy");
+    }
+  });
+
+  it("are forgotten after five minutes", async () => {
+    const site = await serving();
+    const since = site.clock.now();
+    await site.pass(301_000);
+    expect(askHealth(site, onlyVisitor, { since }).status).toBe("healthy");
+  });
+
+  it("are named once beside their alert", async () => {
+    const site = await serving();
+    await site.visit(3, failing);
+    expect(askHealth(site, failing).reasons).toMatchObject([{ alert: "route-failing:web" }]);
+  });
+
+  it.each([
+    ["SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } }],
+    ["SilenceAlerts", "*:web", { forMs: 600_000, because: "" }],
+    ["SetAlertRule", "route-failing", { settings: { enabled: false } }],
+  ])("do not count after %s", async (type, id, fields) => {
+    const site = await serving();
+    await site.order(type, id, fields);
+    await site.pass(30_000);
+    expect(askHealth(site, onlyVisitor).status).toBe("healthy");
+  });
+});
+
+describe("a service without a ready instance", () => {
+  const waitsForDisk = { phase: "starting", message: "it waits for the cloud disk disk-1" };
+
+  it("is only noted while it starts in a sound cluster", async () => {
+    const site = await serving(withDatabase);
+    site.report(site.deployment("db.1").workload, waitsForDisk);
+    expect(askHealth(site)).toMatchObject({
+      status: "healthy",
+      notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
+    });
+  });
+
+  it("leads the verdict beside a lost node, before its alert, and says that it comes back", async () => {
+    const site = await serving(withDatabase);
+    const home = site.world.get(volumes, "db.0.data")?.row.node;
+    await site.contact(home === "a1" ? "a2" : "a1", "lost");
+    await site.pass(65_000);
+    site.report(site.deployment("db.1").workload, waitsForDisk);
+    const verdict = askHealth(site);
+    expect(verdict.headline).toMatch(/^service shop\/db is down, and is starting by itself: it waits for the cloud disk disk-1/);
+    expect(verdict.reasons.map(({ rule }) => rule)).toEqual(["service-down", "node-lost"]);
+    // With the node's origin, it would hide the node's remedy.
+    expect(verdict.reasons[0]?.origin).not.toBe(verdict.reasons[1]?.origin);
+  });
+
+  it("is a warning at once if it crashes, and is named once when its alert fires", async () => {
+    const site = await serving(withDatabase);
+    site.report(site.deployment("db.1").workload, { phase: "restarting", restarts: 3, message: "exit code 1" });
+    expect(askHealth(site)).toMatchObject({ status: "warning", headline: expect.stringContaining("service shop/db is down") });
+    await site.contact(site.world.get(volumes, "db.0.data")?.row.node ?? "", "lost");
+    await site.pass(55_000);
+    expect(askHealth(site).reasons.filter(({ rule }) => rule === "service-down")).toMatchObject([{ alert: "service-down:db" }]);
+  });
+
+  it("fails health at no moment of a release, a restart, a stop or a start", async () => {
+    const site = await serving(withDatabase);
+    const statuses = new Set<string>();
+    site.onEntry = () => void statuses.add(askHealth(site).status);
+    await site.deploy(withDatabase.replace('["db"]\ncpu', '["db", "2"]\ncpu'));
+    await site.pass(70_000);
+    for (const type of ["RestartService", "StopService", "StartService"]) {
+      await site.order(type, "db");
+      await site.pass(10_000);
+    }
+    expect([...statuses]).toEqual(["healthy"]);
+  });
+});
