@@ -101,7 +101,7 @@ function releases(): void {
     await journey.aether("deploy promote --full");
     await untilAll(({ version }) => version === "2");
     journey.editBlueprint("api", () => ({ deployment: { strategy: "immediate" } }));
-    await expect.poll(() => journey.aether("app history api"), patiently).toMatch(/api +2 .* completed/);
+    await expect.poll(() => journey.aether("app history api"), patiently).toMatch(/api\.2 .* completed/);
   });
 
   step("a migration that fails stops the release, and `why` leads to it", async () => {
@@ -136,7 +136,7 @@ function releases(): void {
     expect((await nextVisits(5)).filter(({ page }) => page.includes("Welcome"))).toEqual([]);
     await journey.aether("deploy promote --full");
     await untilAll(({ page }) => page.includes("Welcome"));
-    await expect.poll(() => journey.aether("app history front"), patiently).toMatch(/front +2 .* completed/);
+    await expect.poll(() => journey.aether("app history front"), patiently).toMatch(/front\.2 .* completed/);
   });
 
   step("PostgreSQL is released in place, and only its own restart costs requests", async () => {

@@ -90,7 +90,7 @@ async function releaseFromGit(): Promise<void> {
   const url = await serveRepositories(lab);
   const login = `--user git --token @${rented.writeFile("token", gitToken)} --ca ${lab.folder}/ca.pem`;
   await rented.aether(`git add ${url}shop --path compose.yaml --interval 5s ${login}`);
-  await awaitOutput("app history", /web +1 .*completed/);
+  await awaitOutput("app history", /web\.1 .*completed/);
 
   const pages: string[] = [];
   const left = new AbortController();
@@ -103,7 +103,7 @@ async function releaseFromGit(): Promise<void> {
   const visitor = keepVisiting();
   try {
     pushTag(2);
-    await awaitOutput("app history", /web +2 .*completed/);
+    await awaitOutput("app history", /web\.2 .*completed/);
     pushTag(3);
     await awaitOutput("git status", /release 3 of web was rolled back/);
   } finally {

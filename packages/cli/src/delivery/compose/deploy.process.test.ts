@@ -199,7 +199,7 @@ it.skipIf(!hasRegistry())(
     await expect.poll(readStatus, { timeout: 90_000, interval: 1_000 }).toMatch(/"(?:applied|refused|waiting)": ?\{/);
     expect(await readStatus()).toMatch(/"applied": ?\{/);
     await aether(0, "diff", file, "--owner", "git:blog");
-    expect.soft((await aether(0, "app", "history")).match(/(?<=posts +)\d+/g)).not.toContain("3");
+    expect.soft((await aether(0, "app", "history")).match(/posts\.\d/g)).not.toContain("posts.3");
 
     expect.soft(await aether(0, "workload", "show", "posts")).toContain("/blog:latest@sha256:");
     // The registries of the other tests are gone, which fails the command after its list.

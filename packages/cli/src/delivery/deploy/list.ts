@@ -9,7 +9,7 @@ import type { Paint } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readDeployments, readServices, servicesNamed } from "./targets.ts";
 import { paintState, percent } from "./text.ts";
-import { nameCell, splitEnding } from "@aether/core/internal/workloads/names/words";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 /** `aether app history [NAME]`. */
 export const run: Run = (call, shell) =>
@@ -27,14 +27,8 @@ async function chosen(api: Api, call: Invocation): Promise<readonly DeploymentSu
   return (await readDeployments(api, names.length === 1 ? names[0] : undefined)).filter(({ service }) => names.includes(service));
 }
 
-function serviceCell(rows: readonly DeploymentSummary[]): (row: DeploymentSummary) => string {
-  const nameOf = nameCell(rows, ({ id }) => id);
-  return (row) => splitEnding(nameOf(row)).name;
-}
-
 const columns = (rows: readonly DeploymentSummary[], paint: Paint): readonly Column<DeploymentSummary>[] => [
-  { title: "SERVICE", cell: serviceCell(rows) },
-  { title: "RELEASE", cell: ({ release }) => String(release), right: true },
+  { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "APPLICATION", cell: ({ application }) => application, wide: true },
   { title: "VERSION", cell: ({ version }) => printable(version) || "-" },
   { title: "STRATEGY", cell: ({ cause, strategy }) => (cause === "deploy" ? strategy : cause), spare: 1 },

@@ -55,7 +55,7 @@ describe("two applications that have a db", { timeout: 120_000 }, () => {
     expect(await deploy(blueprint("shop", 'name = "shop"'), exit.rejected)).toContain("shop/db has been renamed to store/main");
 
     expect([await startsOf("main"), await startsOf("postgres")]).toEqual(["shop\n", "blog\n"]);
-    expect(await today("app history store")).toMatch(/store\/main +1 .*completed/);
+    expect(await today("app history store")).toMatch(/store\/main\.1 .*completed/);
     expect(await today("cluster history app-service/store/main")).toMatch(/ServiceDeclared[^]*ServiceRenamed/);
   });
 
