@@ -5,7 +5,7 @@
  * 2. A suspect's score is the weight of its kind, times its closeness to the subject. It falls with the time for which the subject still
  *    worked, and rises if the failure's own words name it.
  * 3. A look with `exec` is no suspect beside a restore or a changed secret. A restore after the onset takes its place too: it has replaced
- *    what the command may have changed, and the failure goes on.
+ *    what the command may have changed, and the failure goes on. But a restore with which the subject has worked yields to a later look.
  * 4. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
  *    names it and there is no other suspect. Otherwise it is *likely*.
  */
@@ -27,7 +27,11 @@ interface Suspect {
   readonly isNamed: boolean;
   readonly strength: Evidence["strength"];
   readonly kind?: Happening["kind"];
+  /** The subject has worked after it had its whole effect. */
+  readonly hasWorkedSince?: boolean;
 }
+
+const indexOf = ({ explanation }: Suspect): number => explanation.links[0]?.index ?? 0;
 
 const scoresOfEvidence = { circumstantial: 1, direct: 0.8, conclusive: 1.5, outage: 7 };
 const namedFactor = 3;
@@ -56,7 +60,6 @@ export function findCause(
   const isGiven = ({ explanation }: Suspect): boolean =>
     given.some((each) => isSame(rootOf(each.explanation), rootOf(explanation)));
   const found = listSuspects(things, onset, inquiry).filter((suspect) => !isGiven(suspect));
-  const indexOf = ({ explanation }: Suspect): number => explanation.links[0]?.index ?? 0;
   const [best, ...others] = [...given, ...found].toSorted((a, b) => b.score - a.score || indexOf(b) - indexOf(a));
   if (best === undefined) return undefined;
   const rivals = others.filter(
@@ -95,10 +98,14 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
   });
   const [look] = suspects.filter(({ kind }) => kind === "look").toSorted((a, b) => b.score - a.score);
   if (look === undefined) return suspects;
-  const others = suspects.filter(({ kind }) => kind !== "look");
+  // Its undo would bring back the very data that the restore has repaired.
+  const isGoodRestore = (suspect: Suspect): boolean =>
+    suspect.kind === "restore" && suspect.hasWorkedSince === true && indexOf(suspect) < indexOf(look);
+  const remaining = suspects.filter((suspect) => !isGoodRestore(suspect));
+  const others = remaining.filter(({ kind }) => kind !== "look");
   if (others.some(({ kind }) => kind !== undefined)) return others;
-  const restore = findRestoreAfter(look.explanation.links[0]?.index ?? 0, dependencies, inquiry);
-  return restore === undefined ? suspects : [...others, { ...look, isNamed: false, explanation: restore.explanation }];
+  const restore = findRestoreAfter(indexOf(look), dependencies, inquiry);
+  return restore === undefined ? remaining : [...others, { ...look, isNamed: false, explanation: restore.explanation }];
 }
 
 /** The newest completed one, of a volume that the subject needs. */
@@ -141,6 +148,7 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
     score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1),
     isNamed,
     kind: happening.kind,
+    hasWorkedSince: workedMs > 0,
     strength: "circumstantial",
   };
 }

@@ -218,6 +218,22 @@ describe("a service", () => {
       expect(await site.chain("shop/web")).toMatch(/was rolled back: .*\nbecause (most likely )?release 2 /);
     });
 
+    it("blames it if visitors were served between a restore and the look", async () => {
+      const site = await serving(withDatabase);
+      site.apply([
+        VolumeJobRequested.of(restore, { task, tenant: null, dueAt: null }),
+        VolumeJobEnded.of(restore, { state: "succeeded", outcome: {} }),
+      ]);
+      await site.pass(25_000);
+      site.apply([look]);
+      const lookedAt = site.clock.now();
+      await site.pass(30_000);
+      const times = Array.from({ length: 12 }, (_, at) => site.clock.now() - (11 - at) * 10_000);
+      const series = { times, requests: times.map(() => 5), errors: times.map((at) => (at >= lookedAt ? 5 : 0)) };
+      site.trafficOf = (service) => (service === "web" ? series : undefined);
+      expect(await site.chain("shop/web")).toMatch(/most likely "psql" was run .*\nby admin\n\(change\)$/);
+    });
+
     it("blames an earlier change of a secret", async () => {
       const site = new WhySite();
       site.setSecret("shop/password");
