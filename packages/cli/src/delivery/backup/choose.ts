@@ -37,7 +37,7 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
       throw new Failure(
         exit.rejected,
         explainNoNewest(name),
-        `name a time with --at, or take the last all the same with --backup ${last.id}; for a new one: aether app backup create ${name}`,
+        `name a time with --at, or one service as ${name}/SERVICE, or take the last all the same with --backup ${last.id}`,
         "conflict",
       );
     const hint = `see what the retention rules have kept: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;

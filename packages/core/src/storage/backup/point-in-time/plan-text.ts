@@ -27,7 +27,9 @@ export function explainDoubt({ volume, fullName = volume, doubt }: VolumeMoment)
 
 function describeData({ task, set, at, doubt }: VolumeMoment): string {
   if (task === null)
-    return doubt === "lost" ? "has no backup, and is left as it is" : "keeps its present data, because it has no later backup";
+    return doubt === "lost"
+      ? "has no backup, and is left as it is"
+      : "keeps its present data, because it has no backup since that time";
   if (task.kind !== "restore") return `gets the data that a restore has replaced at ${secondText(at)}`;
   if (task.replay !== undefined) return `returns to ${secondText(at)}, by its log since backup ${set ?? task.backup}`;
   return `gets backup ${set ?? task.backup} of ${secondText(at)}, its ${doubt === "lost" ? "last before" : "first since"} that time`;

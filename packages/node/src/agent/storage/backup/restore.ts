@@ -128,12 +128,18 @@ export async function findBackup(job: Job, from: string, backup: string): Promis
 /** restic 0.14 tells no progress of a restore, but the kernel counts what it writes. */
 async function download(job: Job, restic: Restic, source: Source, { type, path }: Disk): Promise<void> {
   let pid = 0;
-  const onStart = (started: number): void => void (pid = started);
+  let bytesOfEarlierRuns = 0;
+  let doneBytes = 0;
+  const onStart = (started: number): void => {
+    pid = started;
+    bytesOfEarlierRuns = doneBytes;
+  };
   const reportProgress = (): void => {
     const written = /^wchar: (\d+)/m.exec(textIn(`/proc/${pid}/io`))?.[1];
     // Between two runs of restic, the job's progress names the lock that the job waits for.
     if (written === undefined && pid !== 0) return;
-    job.reportProgress({ step: "restoring and verifying", ...(written !== undefined && { doneBytes: Number(written) }) });
+    if (written !== undefined) doneBytes = bytesOfEarlierRuns + Number(written);
+    job.reportProgress({ step: "restoring and verifying", ...(written !== undefined && { doneBytes }) });
   };
   const timer = setInterval(reportProgress, 1_000);
   reportProgress();
