@@ -76,7 +76,7 @@ describe("releases.md", long, () => {
     reader.write("blueprint.toml", blueprint("3", "errors"));
     await reader.type(releases.command("aether deploy compose.yaml --strategy canary --wait"), project);
     const [deployment, log] = await reader.typeAll(releases.block("aether app deployment show"));
-    expect(deployment).toContain("web.3 was rolled back");
+    expect(deployment).toContain("release 3 of web was rolled back");
     expect(log).toContain("shop 3 listens");
   });
 

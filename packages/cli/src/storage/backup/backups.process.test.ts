@@ -185,13 +185,13 @@ ${more}`;
       /keep_daily goes from 7 to 1.*--confirm-volume db.0.data/,
     );
     await declare("db", "keep_daily = 1", consent);
-    const section = `[volume_backup]\nrepository = "${at("other")}"\npassword = "\${secrets:backup/password}"\nkeep_monthly = 0\n`;
+    const section = `[volume_backup]\nrepository = "${at("other-repository")}"\npassword = "\${secrets:backup/password}"\nkeep_monthly = 0\n`;
     writeFileSync(at("shorter.toml"), `${readFileSync(operator.file, "utf8")}\n${section}`);
     const apply = `cluster apply ${at("shorter.toml")} --yes`;
     expect(await aether(`${apply} --dry-run`)).toContain("volume db.0.data loses backups sooner: keep_monthly goes from 6 to 0");
     expect(await aether(apply, exit.rejected)).toContain(consent);
     expect(await aether(apply + consent)).toMatch(/backups to \S+\/other fail on \w+.*: the folder is missing/);
-    mkdirSync(at("other"));
+    mkdirSync(at("other-repository"));
     expect(await aether(apply)).not.toContain("backups to");
   });
 
