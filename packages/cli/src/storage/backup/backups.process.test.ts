@@ -190,7 +190,7 @@ ${more}`;
     const apply = `cluster apply ${at("shorter.toml")} --yes`;
     expect(await aether(`${apply} --dry-run`)).toContain("volume db.0.data loses backups sooner: keep_monthly goes from 6 to 0");
     expect(await aether(apply, exit.rejected)).toContain(consent);
-    expect(await aether(apply + consent)).toMatch(/backups to \S+\/other fail on \w+.*: the folder is missing/);
+    expect(await aether(apply + consent)).toMatch(/backups to \S+\/other-repository fail on \w+.*: the folder is missing/);
     mkdirSync(at("other-repository"));
     expect(await aether(apply)).not.toContain("backups to");
   });
