@@ -15,7 +15,7 @@ it("draws a gap of one second, and the time since the log has ended", () => {
     "  gap         2026-11-21 02:00:00 to 2026-11-21 02:00:02",
     "  any second  2026-11-21 02:00:02 to 2026-11-21 05:00:00",
     "  gap         2026-11-21 05:00:00 to 2026-11-21 06:00:00",
-    "a gap has no copied log: the database was down, was idle before its node was lost, or its log was lost",
+    "a gap has no copied log: the database was restored or down, was idle before its node was lost, or its log was lost",
     "to return to a second: aether app restore shop --at TIME",
   ]);
 });

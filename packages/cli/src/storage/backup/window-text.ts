@@ -6,7 +6,8 @@ const columns = 60;
 /** The last span of a log that is being copied ends with the answer, which is a little older than its printing. */
 const presentMs = 5_000;
 /** The repository cannot tell idle time from lost writes, because a node that dies has stored nothing for either. */
-const gapLegend = "a gap has no copied log: the database was down, was idle before its node was lost, or its log was lost";
+const gapLegend =
+  "a gap has no copied log: the database was restored or down, was idle before its node was lost, or its log was lost";
 
 /** Empty without a database. `restore` is the command that takes `--at`. */
 export function formatWindow(window: RestorableWindow | undefined, restore: string, now: number): string {

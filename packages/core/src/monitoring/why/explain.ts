@@ -131,7 +131,8 @@ function describeLastChange(things: readonly string[], inquiry: Inquiry): string
     [],
     inquiry,
   );
-  if (suspect === undefined) return undefined;
+  // Without a failure, nothing says that a command in an instance was more than a look. The list of the last hour has it.
+  if (suspect === undefined || suspect.links[0]?.thing.startsWith("access/") === true) return undefined;
   const chain = suspect.links.map(({ relation, text }, at) => (at === 0 ? text : `${relation} ${text}`)).join(", ");
   return `if it misbehaves all the same, look here first: ${chain}`;
 }

@@ -189,6 +189,14 @@ describe("a service", () => {
     const restore = "db.0.data.0000aaaa";
     const task = { kind: "restore", from: "db.0.data", backup: "b359aec7" } as const;
 
+    it("suspects nothing of a service that is well", async () => {
+      const site = await serving();
+      site.apply([look]);
+      const { note, coincidences } = await site.ask("shop");
+      expect(note).toBeUndefined();
+      expect(coincidences[0]?.text).toContain('"psql" was run in shop/web-r1.0');
+    });
+
     it("blames a restore in its place, but only once that has completed", async () => {
       const site = await serving(withDatabase);
       site.apply([look]);
