@@ -131,7 +131,7 @@ export function summariseWorkload(
     ...(application !== undefined && { application, ...fullNameField(world, workload.id) }),
     labels: spec.labels,
     node: representative?.row.node ?? null,
-    address: representative === undefined ? null : showInstance(world, representative).address,
+    address: representative === undefined ? null : findAddress(world, representative.row),
     ...(representative !== undefined && isAddressPrivate(world, workload, representative.row) && { isAddressPrivate: true }),
     ready: plan.instances.filter(({ active }) => active.some((placement) => countsAsReady(world, placement))).length,
     desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) - stopped.length : 0,
@@ -166,6 +166,10 @@ export function* countStates(world: World, now: number): Generator<void, Record<
   return counts;
 }
 
+/** Of the instance's first port, or else of its bridged NIC. */
+const findAddress = (world: World, row: Placement["row"], addresses = listAddresses(world, row)): string | null =>
+  Object.values(addresses)[0] ?? showNic(world, row).nic?.address ?? null;
+
 export function showInstance(world: World, placement: Placement): InstanceShown {
   const { id, row } = placement;
   const { workload, node, revision, run, placed, since } = row;
@@ -184,7 +188,7 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
     health: state === "unknown" ? "unknown" : health,
     ready: isReady(world, placement),
     ...(state !== "unknown" && rolesField(row)),
-    address: Object.values(addresses)[0] ?? bridged.nic?.address ?? null,
+    address: findAddress(world, row, addresses),
     addresses,
     ...bridged,
     ...showFurtherNics(row),
