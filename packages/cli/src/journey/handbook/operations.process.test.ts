@@ -149,7 +149,7 @@ describe("the runbooks for a lost cluster", long, () => {
     await reader.run(`aether cluster bootstrap; aether setting set motto kept; aether run db.toml; aether deploy shop.toml
 for name in db shop/web; do aether exec $name -- touch data/precious; done
 aether volume backup create db.0.data; aether app backup create shop
-aether backup create; aether backup push; aether backup download fleet/backup.git
+aether backup create; aether backup push; aether backup download fleet
 aether cluster stop; cp -r $AETHER_HOME/clusters/production/nodes nodes; aether cluster destroy --yes --volumes`);
   }, long.timeout);
 
