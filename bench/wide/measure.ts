@@ -85,8 +85,9 @@ try {
   const pids = [process.pid, await startAssistant(), ...members];
 
   const reads = new Map<string, Read>([["node -e ''", async () => execFileSync(operator.node, ["-e", ""]).length === 0]]);
+  // Some exports write a file into the folder that they run in.
   for (const words of commandLines)
-    reads.set(`aether ${words.join(" ")}`, async () => (await operator.run(...words)).stdout !== "");
+    reads.set(`aether ${words.join(" ")}`, async () => (await operator.begin(words, {}, operator.folder).ended).stdout !== "");
   for (const path of routePaths)
     reads.set(`GET ${path}`, () =>
       connection.api
