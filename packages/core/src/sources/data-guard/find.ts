@@ -10,7 +10,7 @@ import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
-import { listLastWriters } from "../../cluster/member/unreported-volumes.ts";
+import { isUnreported, listLastWriters } from "../../cluster/member/unreported-volumes.ts";
 import { describeVolume, fullNameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
 import { nameManyVolumes } from "../../workloads/names/resolve.ts";
 import { hasData, isKnownEmpty, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
@@ -74,7 +74,7 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   const comparison = { before, after, claims, nameVolume: nameManyVolumes(before) };
 
   const unused = findUnused(comparison);
-  const abandoned = undeclared.flatMap((name) => listVolumesOf(before, name)).filter(({ row }) => hasData(before, row));
+  const abandoned = undeclared.flatMap((name) => listVolumesOf(before, name)).filter((volume) => mayHaveData(before, volume));
   const empty = findEmpty(comparison, unused, abandoned);
   // A refusal has only the volumes that need consent, which may be the unused one alone.
   const hints = new Map(
@@ -132,6 +132,9 @@ function isDoomed(world: World, id: string): boolean {
   );
 }
 
+/** A volume that was empty may have been written to since its node last reported. */
+const mayHaveData = (world: World, volume: Volume): boolean => hasData(world, volume.row) || isUnreported(world, volume);
+
 function findDeleted({ before, after, nameVolume }: Comparison, ids: ReadonlySet<string>): readonly VolumeAtStake[] {
   return [...ids].flatMap((id) => {
     const volume = before.get(volumes, id);
@@ -152,7 +155,7 @@ function findUnused({ before, after, claims, nameVolume }: Comparison): readonly
   };
   return claims.flatMap(({ old, next }) => {
     if (old === undefined) return [];
-    const named = namedVolumes(before, old).filter(({ row }) => hasData(before, row));
+    const named = namedVolumes(before, old).filter((volume) => mayHaveData(before, volume));
     const left = named.filter((volume) => !stillUsed.has(volume.id) && !isUsedByWriter(volume));
     return left.flatMap((volume) => {
       const stake = describeVolume(before, volume, "unused", nameVolume);
@@ -172,7 +175,7 @@ function findHandedOver({ before, after, claims, nameVolume }: Comparison): read
     const isNew = ({ id }: Volume): boolean => old?.owner !== next.owner || !namesVolume(old, id);
     return namedVolumes(before, next).flatMap((volume) => {
       const owner = ownerOfVolume(before, volume);
-      if (!hasData(before, volume.row) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner)
+      if (!mayHaveData(before, volume) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner)
         return [];
       if (owner === null && isStandalone(volume.id)) return [];
       const needsConsent = !adoptsByName(next, volume.id);

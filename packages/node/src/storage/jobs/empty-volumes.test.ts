@@ -1,5 +1,6 @@
 /** The volume of an image's `VOLUME`, while it is empty and when it gets data. */
 import { ClusterRecovered, FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { ServiceRemovalOrdered } from "@aether/core/internal/delivery/application/events";
 import { volumesErasedWith } from "@aether/core/internal/cluster/member/removal-risks";
 import { findVolumesWithoutBackup } from "@aether/core/internal/monitoring/health/checklist";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
@@ -162,6 +163,18 @@ describe("a lost node", () => {
       expect(site.removalRefusal()).toContain("data is at stake");
     },
   );
+
+  it("may have a first write, so a plan that leaves the volume unused names it", async () => {
+    const site = await Works.deploy();
+    const listStakesOfRemoval = () => {
+      const context = { at: site.clock.now(), actor: operator };
+      return findStakesOfEvents(registry, site.world, [ServiceRemovalOrdered.of("worker", {})], context).volumes;
+    };
+    expect(listStakesOfRemoval()).toEqual([]);
+    site.box(site.other).silent = true;
+    await site.loseHome();
+    expect(listStakesOfRemoval()).toMatchObject([{ effect: "unused", needsConsent: true }]);
+  });
 
   it("that returns to a fenced instance has not reported on the volume yet", async () => {
     const site = await Works.deploy();
