@@ -16,7 +16,7 @@ import { pinnedSpec, readClusterFacts, rememberTemplate, type Pins } from "../wo
 import { inFile } from "./files.ts";
 import { readObjects } from "./read-objects.ts";
 
-/** Pinning asks what each workload runs today. For more workloads than this, one list of all objects is quicker. */
+/** To choose its processors, pinning asks what a workload runs today. For more such workloads than this, one list of all objects is quicker. */
 const askedSinglyMax = 50;
 
 const isLocal = ({ from }: Pick<Source, "from">): boolean => from !== "artifact" && from !== "registry";
@@ -49,7 +49,10 @@ export class Pinner {
 
   /** Uploads nothing. */
   async pin(objects: readonly FileObject[]): Promise<readonly DeclaredObject[]> {
-    if (objects.flatMap(({ workloads }) => workloads).length > askedSinglyMax) {
+    const asking = objects
+      .flatMap(({ workloads }) => workloads)
+      .filter(({ file, sources }) => sources.length > 0 && file.processors === undefined);
+    if (!this.#isCommit && asking.length > askedSinglyMax) {
       const stored = await readObjects(this.#connection.api);
       this.#stored = new Map(stored.map((object) => [idOf(object), object]));
     }

@@ -62,7 +62,7 @@ export function keepingTerms(world: World, { id, row }: VolumeJob, node: string)
   const disks = replacedBy(row);
   if (!replacesData(row.task) || findObstacle(world, disks, node) !== null) return {};
   const canRefuse = supports(world, "requiredUndo") && agentSupports(world, node, "requiredUndo");
-  const isPromised = canRefuse && whyNotKept(world, disks, node) === null;
+  const isPromised = canRefuse && !disks.some((volume) => hasLackedRoom(world, volume));
   return { keepAs: keptSnapshotName(id), ...(isPromised && { mustKeep: true as const }) };
 }
 

@@ -222,7 +222,9 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
     listParts(volume).flatMap(({ set }) => (set === undefined ? [] : { volume, ...set })),
   );
   const absentPartsBySet = Map.groupBy(labelsOfAbsent, ({ id }) => id);
-  const complete = listCompleteSets(world, findApplication(world, [...members, ...unfilled]), listParts);
+  const hasCounts = labelled.some(({ volumeCount }) => volumeCount !== undefined);
+  const application = hasCounts ? findApplication(world, [...members, ...unfilled]) : undefined;
+  const complete = listCompleteSets(world, application, listParts);
   const sets = Array.from(
     Map.groupBy(labelled, ({ id }) => id),
     ([id, parts]): KnownSet<Part> => {

@@ -63,8 +63,9 @@ export function decideSnapshot(
   if (refusal !== null) return refusal;
   const id = setIdOf(context.bits);
   const count = volumeCountField(world, members, listSnapshotMembers);
+  const omitsEmpty = omitsEmptyVolume(world, members);
   const events = members.map((member) => {
-    const label = { id, inStep: true, ...count, ...nodeVolumesField(members, member, omitsEmptyVolume(world, members)) };
+    const label = { id, inStep: true, ...count, ...nodeVolumesField(members, member, omitsEmpty) };
     return requestJob(world, member, label, task, null);
   });
   return { events, answer: { id, jobs: events.map((event) => event.id) } };
