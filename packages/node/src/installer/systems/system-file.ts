@@ -1,5 +1,6 @@
 /** The file of a system, read once from its first byte to its last, and verified against its digest. */
 import { createHash, type Hash } from "node:crypto";
+import { buffer } from "node:stream/consumers";
 
 /** Takes bytes in pieces of any size, and gives them in the sizes that are asked for. */
 export class ByteReader {
@@ -26,7 +27,7 @@ export class ByteReader {
   }
 
   async read(bytes: number): Promise<Buffer> {
-    return Buffer.concat(await Array.fromAsync(this.take(bytes)));
+    return buffer(this.take(bytes));
   }
 
   /** Like `read`, but does not consume the bytes. */

@@ -5,6 +5,7 @@
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { mkdir, open, symlink } from "node:fs/promises";
 import { dirname, join, posix } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { EntryGuard, UnfitArchive } from "../../agent/workloads/archive/entries.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
@@ -77,7 +78,7 @@ export class CommitTree {
 
   /** The caller limits the size. */
   async read(entry: TreeEntry): Promise<Buffer> {
-    return Buffer.concat(await Array.fromAsync(this.#stream(entry)));
+    return buffer(this.#stream(entry));
   }
 
   /** Writes a file, or a folder with all below it, to the new path `to`. */

@@ -1,13 +1,5 @@
 /** With checksums each write of the guest waits for the target (docs/internals/workloads.md). This bounds that wait. */
-import type { Monitor } from "../runtime/vm/monitor.ts";
-
-interface Mirror {
-  readonly device: string;
-  readonly status: string;
-  /** It grows when a write is sent to the target, and `offset` does when that has answered. */
-  readonly len: number;
-  readonly offset: number;
-}
+import type { BlockJob, Monitor } from "../runtime/vm/monitor.ts";
 
 /** Linux gives a SATA or SCSI command 30 s. */
 const heldMsMax = 10_000;
@@ -32,7 +24,7 @@ export async function whileWritesFlow(monitor: Monitor, peer: string, work: () =
   let polls = 0;
   let answered = 0;
   let isAsking = false;
-  const note = (mirrors: readonly Mirror[]): void => {
+  const note = (mirrors: readonly BlockJob[]): void => {
     const busy = mirrors.filter(({ status, len, offset }) => status !== "concluded" && offset < len);
     waiting = new Map(
       busy.map(({ device, offset }) => {
@@ -47,7 +39,7 @@ export async function whileWritesFlow(monitor: Monitor, peer: string, work: () =
     const since = Math.min(answered, ...Array.from(waiting.values(), (each) => each.since));
     if ((++polls - since) * pollMs >= heldMsMax)
       stalled.reject(new Error(`${peer} has taken no write for ${heldMsMax / 1_000} s; check the link and its disks`));
-    if (!isAsking) monitor.ask<readonly Mirror[]>("query-block-jobs").then(note, stalled.reject);
+    if (!isAsking) monitor.ask<readonly BlockJob[]>("query-block-jobs").then(note, stalled.reject);
     isAsking = true;
   }, pollMs);
   await Promise.race([work(), stalled.promise]).finally(() => clearInterval(timer));

@@ -7,6 +7,7 @@ import { Channel } from "./channel.ts";
 export interface BlockJob {
   readonly device: string;
   readonly status: string;
+  /** Of a mirror: it grows when a write is sent to the target, and `offset` does when that has answered. */
   readonly len: number;
   readonly offset: number;
   readonly error?: string;
