@@ -1,10 +1,11 @@
 /** Reads what a daemon of a local cluster holds. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { HeapSpaceInfo } from "node:v8";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { heldPortsFile } from "@aether/node/internal/agent/folder";
 import { measureFolders } from "@aether/node/internal/agent/workloads/bid/meter";
+import { removedFolderName } from "@aether/node/internal/agent/workloads/logs/kept-logs";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { waitFor } from "../../packages/cli/src/base/terminal/wait.ts";
 import { inspect, type Inspector } from "../inspector.ts";
@@ -53,9 +54,9 @@ export async function sampleDaemon({ pid, folder, api }: Daemon, inspector: Insp
     heap: Math.round((await measureLiveData(inspector)) / 1_024),
     // An agent keeps a socket for each held port.
     "open files": readdirSync(`/proc/${pid}/fd`).length - heldPorts,
-    ...(api === null && { "held ports": heldPorts }),
+    ...(api === null && { "held ports": heldPorts, "minutes of the oldest removed log": measureOldestLog(folder) }),
     "child processes": children.length,
-    ...(api !== null && { "log entries": await countLogEntries(api.address, api.tls) }),
+    ...(api !== null && (await countHistories(api.address, api.tls))),
     ...Object.fromEntries(Array.from(sizes, ([path, bytes]) => [relative(folder, path), bytes / 1_024])),
   };
 }
@@ -73,9 +74,21 @@ function countHeldPorts(folder: string): number {
   return text === "" ? 0 : (JSON.parse(text) as { content: unknown[] }).content.length;
 }
 
-async function countLogEntries(address: string, tls: ClientFiles): Promise<number> {
-  const answer = await ask(address, tls, "GET", "/v1/member");
-  if (answer?.status !== 200) throw new Error(`the member at ${address} does not answer`);
-  const { first, last } = answer.body as { first: number; last: number };
-  return last - first + 1;
+/** In minutes. A log's folder changes when its instance is removed, so none is older than the retention allows. */
+function measureOldestLog(folder: string): number {
+  const logs = join(folder, "data", removedFolderName);
+  const changes = namesIn(logs, /./).flatMap((name) => statSync(join(logs, name), { throwIfNoEntry: false })?.ctimeMs ?? []);
+  const now = Date.now();
+  return Math.floor((now - Math.min(now, ...changes)) / 60_000);
+}
+
+async function countHistories(address: string, tls: ClientFiles): Promise<Sample> {
+  const read = async (path: string): Promise<unknown> => {
+    const answer = await ask(address, tls, "GET", path);
+    if (answer?.status !== 200) throw new Error(`the member at ${address} does not answer ${path}`);
+    return answer.body;
+  };
+  const { first, last } = (await read("/v1/member")) as { first: number; last: number };
+  const { backups } = (await read("/v1/backups")) as { backups: unknown[] };
+  return { "log entries": last - first + 1, backups: backups.length };
 }

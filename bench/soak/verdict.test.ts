@@ -22,6 +22,8 @@ it("excuses warming up, a busy moment and what retention keeps", () => {
     "data/log": 100 * round,
     "data/telemetry": 20 * round,
     "log entries": 2_000 + ((60 * round) % 300),
+    backups: 4,
+    "minutes of the oldest removed log": Math.min(round, 10),
   }));
   expect(grown).toEqual([]);
 });
@@ -29,4 +31,14 @@ it("excuses warming up, a busy moment and what retention keeps", () => {
 it("finds histories that retention does not cut", () => {
   const grown = findGrown((round) => ({ "log entries": 60 * round, "data/logs": 24 * round, "data/backup.git": 8 * round }));
   expect(grown).toEqual(["log entries", "data/logs", "data/backup.git"]);
+});
+
+it("finds backups and logs that outlast their retention, although their folders have hardly grown", () => {
+  const grown = findGrown((round) => ({
+    "data/backup.git": round,
+    "data/logs": round,
+    backups: 20,
+    "minutes of the oldest removed log": 20,
+  }));
+  expect(grown).toEqual(["backups", "minutes of the oldest removed log"]);
 });

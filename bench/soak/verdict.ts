@@ -16,18 +16,31 @@ export interface Growth {
 
 const mib = 1_024;
 
+const logMinutes = 10;
+const backupsKept = 3;
+
 /** The defaults keep days of the past. With these, the first hour fills each history, so a retention that fails shows as growth. */
 export const shortRetention = `
 [history]
 max_size = "1MiB"
 [logs]
-age = "10m"
+age = "${logMinutes}m"
 [backup]
-keep = 3
+keep = ${backupsKept}
 `;
 
 /** LevelDB frees space only when it compacts, after each 8 MiB of writes. The log's retention shows in `log entries`, and rows count in the heap. */
 const levelDbCeiling = 24 * mib;
+
+/** These do not depend on the first half. An hour's logs and backups are so small that no folder's size would show a failed retention. */
+const ceilings: Sample = {
+  "data/log": levelDbCeiling,
+  "data/state": levelDbCeiling,
+  // The leader cuts its history after a backup, and the other members learn of that cut with the next one.
+  backups: backupsKept + 2,
+  // An agent applies the retention every 30 s, and less often on a busy machine.
+  "minutes of the oldest removed log": logMinutes + 5,
+};
 
 /** Instances and connections move between the nodes. A leak of one for each round would add 80 in an hour. */
 const allowances: Sample = {
@@ -52,10 +65,9 @@ export function compareHalves(samples: readonly Sample[]): readonly Growth[] {
 }
 
 function findLimit(measure: string, atHalf: number): number {
-  if (measure === "data/log" || measure === "data/state") return levelDbCeiling;
   // No setting shortens the two hours of fine samples, so the second hour may add as much as the first.
   if (measure === "data/telemetry") return 2 * atHalf + folderAllowance;
-  return atHalf + (allowances[measure] ?? folderAllowance);
+  return ceilings[measure] ?? atHalf + (allowances[measure] ?? folderAllowance);
 }
 
 export const isExcessive = ({ atEnd, limit }: Growth): boolean => atEnd > limit;
