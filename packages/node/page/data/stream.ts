@@ -13,7 +13,7 @@ const silenceMs = 6_000;
 const staleMs = 15_000;
 const pauseMs = { afterMember: 100, afterAll: 2_000 };
 
-/** Called for each frame with the nouns that have changed; null when any may have. */
+/** Called for each frame with the nouns that have changed, and "verdict" if that has; null when any may have. */
 export const frameListeners = new Set<(nouns: readonly string[] | null) => void>();
 
 interface Stream {
@@ -63,7 +63,8 @@ async function readFrames(session: SessionAnswer, { response, end }: Stream, onH
         const live = merged(state.live, frame);
         update({ live, isOffline: false, ...(isAtHome() && origins().length > 1 && { home: live.status.member }) });
         onHeard();
-        for (const listener of frameListeners) listener(frame.t === "overview" ? null : (frame.nouns ?? []));
+        const nouns = frame.t === "overview" ? null : [...(frame.nouns ?? []), ...(frame.verdict ? ["verdict"] : [])];
+        for (const listener of frameListeners) listener(nouns);
       }
       // A browser has six connections to a member, and tabs that nobody sees would use them up.
       if (document.hidden) return;

@@ -11,8 +11,8 @@ export interface ServingScope {
 }
 
 interface Asking {
-  /** Whether requests count besides the rows. That may send one to each route. */
-  readonly visit: boolean;
+  /** Which requests count besides the rows: none, those of the last minutes, or those of now. The last may send one to each route. */
+  readonly visit: boolean | "recent";
   /** No event says that requests fail. */
   readonly maxAgeMs?: number;
   readonly restFactor?: number;
@@ -23,8 +23,10 @@ export const serviceNouns = ["app-service", "deployment", "workload", "placement
 
 /** Undefined without a scope, in the past, and until the cluster has answered. */
 export function useServing(scope: ServingScope | undefined, { visit, ...reading }: Asking): Serving | undefined {
-  const path = withQuery(apiPaths.findings.serving, { ...scope, visit: visit ? undefined : "false" });
-  const { value, problem } = useRead<Serving>(scope === undefined || isPast() ? null : path, { nouns: serviceNouns, ...reading });
+  const path = withQuery(apiPaths.findings.serving, { ...scope, visit: visit === true ? undefined : String(visit) });
+  // The overview's verdict changes when requests begin or cease to fail.
+  const nouns = [...serviceNouns, "verdict"];
+  const { value, problem } = useRead<Serving>(scope === undefined || isPast() ? null : path, { nouns, ...reading });
   // An old verdict must not stand while there is no new one.
   return problem === undefined ? value : undefined;
 }

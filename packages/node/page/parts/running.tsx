@@ -24,7 +24,7 @@ export function Running() {
     Infinity,
     restFactor,
   );
-  const serving = useServing({}, { visit: false, restFactor });
+  const serving = useServing({}, { visit: "recent", restFactor });
   const tools = [<Slot name="overview.tools" of={{}} />, <a href={href({ view: "applications" })}>All applications</a>];
   return (
     <Card title="Applications" tools={tools}>

@@ -65,7 +65,7 @@ const wordsOf = ({ name, state, tenant, addresses, services }: Application): rea
 
 function Applications() {
   const read = useWorld<ServiceList>(apiPaths.applications.list, serviceNouns);
-  const serving = useServing({}, { visit: false });
+  const serving = useServing({}, { visit: "recent" });
   const all = useMemo(() => groupApplications(read.value?.services ?? [], serving?.outages), [read.value, serving]);
   return (
     <>
@@ -104,7 +104,9 @@ function Applications() {
 function OneApplication({ id }: { readonly id: string }) {
   const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application: id }), serviceNouns);
   const serving = useServing({ application: id }, { visit: true, maxAgeMs: 30_000 });
-  const application = groupApplications(read.value?.services ?? [], serving?.outages).find(({ name }) => name === id);
+  const recent = useServing({ application: id }, { visit: "recent" });
+  const outages = [...(recent?.outages ?? []), ...(serving?.outages ?? [])];
+  const application = groupApplications(read.value?.services ?? [], outages).find(({ name }) => name === id);
   const serves = application?.state === "running" && serving?.state === "serves";
   return (
     <>

@@ -79,13 +79,14 @@ export const monitoringModule = defineModule({
   handlers: (serve) => {
     serve([readinessHandler], (s) => s.operations);
     serve(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching }));
-    serve(verdictHandlers, ({ store, observer, operations, watching }) => ({
+    serve(verdictHandlers, ({ store, observer, watching }) => ({
       store,
       observer,
-      readTraffic: () => ({ now: operations.clock(), failedRoundsOf: watching.telemetry.failedRoundsOf }),
+      readTraffic: watching.telemetry.readRecentTraffic,
     }));
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
-    serve([rehearsalHandler(), servingHandler()], (s) => ({ ...s.operations, agents: s.agents }));
+    serve([rehearsalHandler()], (s) => ({ ...s.operations, agents: s.agents }));
+    serve([servingHandler()], (s) => ({ ...s.operations, agents: s.agents, telemetry: s.watching.telemetry }));
     serve(diskContentsHandlers, (s) => s);
     serve(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics }));
   },

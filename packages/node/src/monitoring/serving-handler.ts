@@ -10,36 +10,47 @@ import {
 import { services } from "@aether/core/internal/delivery/application/state";
 import { findingRoutes, visitedServicesMax } from "@aether/core/internal/monitoring/finding/routes";
 import { maySeeThing } from "@aether/core/internal/monitoring/finding/visibility";
+import { recallVisit } from "@aether/core/internal/monitoring/health/failing-services";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
-import { visitFrontPages, visitService } from "../delivery/routing/visit.ts";
+import { visitFrontPages, visitLeniently, visitService } from "../delivery/routing/visit.ts";
+import type { TelemetryService } from "./telemetry/service.ts";
 
-type Parts = WorldParts & Pick<AgentParts, "agents">;
+type Parts = WorldParts & Pick<AgentParts, "agents"> & { readonly telemetry: Pick<TelemetryService, "readRecentTraffic"> };
+
+const visitKinds = { true: visitLeniently, strict: visitService, "front-page": visitFrontPages };
 
 export function servingHandler(): Handler<Parts> {
   const running = new Map<string, Promise<Visit>>();
   /** Requests share a visit that is under way, so that no reader can flood a service. */
-  function visit({ store, agents }: Parts, service: string, kind: string): Promise<Visit> {
+  function visit({ store, agents }: Parts, service: string, kind: keyof typeof visitKinds): Promise<Visit> {
     const key = `${kind} ${service}`;
-    const begin = kind === "front-page" ? visitFrontPages : visitService;
     return running.getOrInsertComputed(key, () =>
-      begin({ world: store.world, ask: (question) => agents.ask(question), sleep }, service).finally(() => running.delete(key)),
+      visitKinds[kind]({ world: store.world, ask: (question) => agents.ask(question), sleep }, service).finally(() =>
+        running.delete(key),
+      ),
     );
   }
 
   return handle(findingRoutes.routes.serving, async (parts: Parts, { query, caller }) => {
-    const index = await readPoint(parts, "linearizable");
+    const kind = query.visit ?? "true";
+    // Lists show the recent requests beside their rows, and must not wait for a quorum a second time.
+    const index = kind === "recent" ? parts.store.applied : await readPoint(parts, "linearizable");
     if (typeof index !== "number") return index;
     const world = worldFor(parts.store.world, caller);
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
-    const toVisit = query.visit === "false" ? [] : listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
-    const visits = await Promise.all(
-      toVisit.map(async (id) => [id, visitFor(caller, await visit(parts, id, query.visit ?? "true"))] as const),
-    );
+    if (kind === "recent") {
+      const traffic = await parts.telemetry.readRecentTraffic();
+      const recalled = new Map(ids.map((id) => [id, recallVisit(world, id, traffic, caller)]));
+      return { index, ...decideServing(world, ids, recalled, traffic.now) };
+    }
+    if (kind === "false") return { index, ...decideServing(world, ids, new Map(), parts.clock()) };
+    const toVisit = listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
+    const visits = await Promise.all(toVisit.map(async (id) => [id, visitFor(caller, await visit(parts, id, kind))] as const));
     return { index, ...decideServing(world, ids, new Map(visits), parts.clock()) };
   });
 }

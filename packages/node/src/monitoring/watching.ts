@@ -67,6 +67,7 @@ export function startWatching(
   const liveParts: LiveParts = {
     ...shared,
     observe: () => observer.now(),
+    recentTraffic: () => telemetry.recentTraffic,
     onError: (error) => d.log.warn("overview-failed", { why: String(error) }),
   };
   const overview = new LiveOverview(liveParts);

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import type { Api } from "../context/api.ts";
 import { exit, type Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
-import { prepareEnding } from "./await-serving.ts";
+import { awaitServing, prepareEnding } from "./await-serving.ts";
 
 const database = { id: "db", name: "notes/db", application: "notes", command: "aether why notes/db" };
 const starting = { ...database, why: "starting, 0 of 1 ready", outlook: "starting" };
@@ -16,7 +16,7 @@ const errors = {
   rule: "route-failing",
 };
 
-type Outages = readonly { readonly why: string; readonly rule?: string }[];
+type Outages = readonly { readonly why: string; readonly rule?: string; readonly isForgiven?: boolean }[];
 
 /** The cluster has the outages `before`, then `during` for `duringMs`, and then `after`. */
 async function change(before: Outages, during: Outages, after: Outages, duringMs = 5_000, frontPages: Outages = []) {
@@ -25,7 +25,10 @@ async function change(before: Outages, during: Outages, after: Outages, duringMs
   let readOutages = (): Outages => before;
   const call = async (_method: string, path: string) => {
     if (path.includes("visit=front-page")) return { state: "down", outages: frontPages };
-    const outages = readOutages().filter(({ rule }) => rule === undefined || path.includes("visit=true"));
+    const outages = readOutages().filter(
+      ({ rule, isForgiven }) =>
+        rule === undefined || path.includes("visit=strict") || (path.includes("visit=true") && !isForgiven),
+    );
     return { state: outages.length === 0 ? "serves" : "down", outages };
   };
   let printed = "";
@@ -71,6 +74,26 @@ it("a front page that has failed while the visitors were served fails nothing, a
   const frontPage = { ...errors, why: "api.test/ answers with the status 500" };
   expect(await change([], [starting], [frontPage], 5_000, [frontPage])).toMatchObject({ code: exit.done });
   expect(await change([], [starting], [errors], 5_000, [frontPage])).toMatchObject({ code: exit.notReady });
+});
+
+it.for([
+  { frontPages: [], code: exit.notReady, seconds: 30 },
+  { frontPages: [errors], code: exit.done, seconds: 0 },
+])(
+  "the check's path makes up for a front page only if that has failed before: exit $code",
+  async ({ frontPages, ...expected }) => {
+    const onlyFrontPage = { ...errors, isForgiven: true };
+    expect(await change([], [], [onlyFrontPage], 0, frontPages)).toMatchObject(expected);
+  },
+);
+
+it("only a visit gets the long timeout, which would make a slow member a line of a script's log", async () => {
+  const call = vi.fn<Api["call"]>().mockResolvedValue({ state: "serves", outages: [] });
+  await awaitServing({ call } as unknown as Api, { err: () => undefined } as unknown as Shell, {});
+  expect(call.mock.calls.map(([, path, options]) => [path, options?.timeoutMs])).toEqual([
+    ["/v1/serving?visit=false", undefined],
+    ["/v1/serving?visit=true", 30_000],
+  ]);
 });
 
 it("a lost entrance is a warning", async () => {

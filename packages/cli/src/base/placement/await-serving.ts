@@ -52,11 +52,13 @@ export async function readOutages(api: Api, volume?: string): Promise<readonly O
 export function readServing(
   api: Api,
   scope: ServingScope = {},
-  visit: "true" | "false" | "front-page" = "true",
+  visit: "true" | "strict" | "false" | "front-page" | "recent" = "true",
 ): Promise<Serving> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
   const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
-  return clientOf(api).findings.serving({ query, timeoutMs: visitMs });
+  // A call with a long timeout says in a script's log that it is slow, which a mere read of a busy member must not.
+  const isVisit = visit !== "false" && visit !== "recent";
+  return clientOf(api).findings.serving({ query, ...(isVisit && { timeoutMs: visitMs }) });
 }
 
 export async function readFailedPages(api: Api, scope: ServingScope): Promise<readonly Outage[]> {
@@ -115,13 +117,12 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
   let unchanged = before;
   let hasWaited = false;
 
+  const hasFailedBefore = ({ id, why }: Outage): boolean => failedPages.some((page) => page.id === id && page.why === why);
   // No such command brings a lost entrance back.
-  const isUnexpected = ({ id, rule, why }: Outage): boolean =>
-    rule !== "routes-unserved" &&
-    !before.some((earlier) => earlier.id === id) &&
-    !failedPages.some((page) => page.id === id && page.why === why);
+  const isUnexpected = (outage: Outage): boolean =>
+    outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
-  async function read(visit: "true" | "false") {
+  async function read(visit: "true" | "strict" | "false") {
     const { state, outages } = await readServing(api, scope, visit);
     const down = outages.filter((outage) => !ignores(outage));
     const causes = new Map(down.map(({ id, why }) => [id, why]));
@@ -130,10 +131,17 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
     return { state, down, awaited: listAwaited(down, unchanged) };
   }
 
+  /** A check's path does not make up for a front page that was answered before the command. */
+  async function visitServices() {
+    if (awaiting.failedPages === undefined) return read("true");
+    const strictly = await read("strict");
+    return strictly.awaited.length > 0 && strictly.awaited.every(hasFailedBefore) ? read("true") : strictly;
+  }
+
   async function probe(): Promise<Probed<Ending>> {
     // Visitors are watched only when all else is there.
     const byRows = await read("false");
-    const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await read("true");
+    const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await visitServices();
     const ending = { state, down, unexpected: awaited.filter(isUnexpected) };
     const isStarting = awaited.some(({ outlook }) => outlook === "starting");
     if (isStarting) lastStartingAt = performance.now();

@@ -10,6 +10,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { withFailingRequests } from "./failing-requests.ts";
 import { jobsTable } from "./jobs.ts";
 import { readServices, servicesNamed } from "./targets.ts";
 import { paintState, releaseText } from "./text.ts";
@@ -20,8 +21,10 @@ import { shownServiceState, describeProblem } from "@aether/core/internal/monito
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
     const name = call.args["name"];
-    const read = async () =>
-      servicesNamed(await readServices(api), name).toSorted((a, b) => a.application.localeCompare(b.application));
+    const read = async () => {
+      const named = await withFailingRequests(api, servicesNamed(await readServices(api), name));
+      return named.toSorted((a, b) => a.application.localeCompare(b.application));
+    };
     const table = (list: readonly ServiceShown[]): string =>
       list.length === 0
         ? "there are no applications; see: aether deploy --help\n"

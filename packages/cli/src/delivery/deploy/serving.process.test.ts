@@ -10,11 +10,11 @@ const clusterFile = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "
 const operator = new Operator("serving", clusterFile);
 const long = { timeout: 240_000 };
 
-/** It takes a second to start. With the password "stale" it fails writes, and with "wrong" also its front page. */
+/** It takes a second to start. With the password "stale" it fails writes, with "wrong" all but its check, and with "api" its front page. */
 const program = `const { PASSWORD, PORT } = process.env;
 const server = require("node:http").createServer(({ method, url }, response) => {
   const fails = url !== "/health" && (PASSWORD === "wrong" || (PASSWORD === "stale" && method === "POST"));
-  response.writeHead(fails ? 500 : url === "/" ? 404 : 200).end(PASSWORD);
+  response.writeHead(fails || (PASSWORD === "api" && url === "/") ? 500 : url === "/" ? 404 : 200).end(PASSWORD);
 });
 setTimeout(() => server.listen(PORT), 1000);`;
 
@@ -58,6 +58,11 @@ it("a deployment without a new release fails if nobody visits, and the front pag
   expect(await deploy()).toMatchObject({ code: exit.notReady, stderr });
 });
 
+it("an API whose front page alone fails is asked at its check's path", long, async () => {
+  await setPassword("api", "--detach");
+  expect(await deploy()).toMatchObject({ code: exit.done, stderr: expect.not.stringContaining("still down") });
+});
+
 it("a changed secret ends when the new value serves", long, async () => {
   expect(await setPassword("second")).toMatchObject({ code: exit.done, stderr: expect.stringContaining("it serves again") });
   expect(await order()).toMatchObject({ status: 200, body: "second" });
@@ -68,6 +73,16 @@ it("a changed secret fails if the visitors' writes do", long, async () => {
   onTestFinished(() => clearInterval(visits));
   const stderr = expect.stringMatching(/errors, as at \/order[^]*the secret is set, but shop\/web/);
   expect(await setPassword("stale")).toMatchObject({ code: exit.notReady, stderr });
+});
+
+it("health and the lists name the failing service, though its one visitor raises no alert", long, async () => {
+  for (let count = 0; count < 3; count++) await order();
+  expect(await operator.run("health")).toMatchObject({
+    code: exit.failed,
+    stdout: expect.stringContaining("shop/web has failed"),
+  });
+  expect((await operator.succeed("app", "list")).stdout).toMatch(/web +failing[^]*shop\/web: .* errors, as at \/order/);
+  expect((await operator.succeed("app", "status", "shop")).stderr).toMatch(/warning: shop\/web: .* errors, as at \/order/);
 });
 
 it("maintenance fails no deployment", long, async () => {

@@ -13,6 +13,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { withFailingRequests } from "./failing-requests.ts";
 import { deploymentsNamed, readDeployment, readServices } from "./targets.ts";
 import { countsText, nextText, stateText, statusText, stuckText } from "./text.ts";
 
@@ -48,8 +49,9 @@ export const run: Run = (call, shell) =>
 /** A deployment that has completed says nothing of how its application serves now. */
 async function warnOfServices(api: Api, deployments: readonly { readonly application: string }[], shell: Shell): Promise<void> {
   const applications = new Set(deployments.map(({ application }) => application));
-  for (const { application, name, fullName = name, findings = [] } of (await orNull(readServices(api))) ?? []) {
-    if (!applications.has(application) || findings.length === 0) continue;
+  const services = ((await orNull(readServices(api))) ?? []).filter(({ application }) => applications.has(application));
+  for (const { name, fullName = name, findings = [] } of await withFailingRequests(api, services)) {
+    if (findings.length === 0) continue;
     for (const { summary } of findings) shell.err(`warning: ${printable(summary)}\n`);
     shell.err(`  to see why: aether why ${fullName}\n`);
   }

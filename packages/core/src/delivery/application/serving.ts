@@ -3,7 +3,8 @@
  *
  * 1. The rows must show no outage: instances are ready, and the entrances lead to them (outage.ts).
  * 2. The requests that the entrances count meanwhile must succeed, because a health check often does not touch the database.
- * 3. If nobody has come, the front page of each route must answer in time, and without a server's error.
+ * 3. If nobody has come, the front page of each route must answer in time, and without a server's error. A program that has no
+ *    front page may answer at its declared path instead (visit.ts of the member).
  *
  * Requests say nothing about a service that the operator has put into maintenance, or from which they have taken something that it needs.
  */
@@ -50,7 +51,12 @@ export interface Serving {
 const failingShare = 0.25;
 
 /** `ids` are those of services and workloads, and `visits` has those of them that {@link listToVisit} names. */
-export function decideServing(world: World, ids: readonly string[], visits: ReadonlyMap<string, Visit>, now: number): Serving {
+export function decideServing(
+  world: World,
+  ids: readonly string[],
+  visits: ReadonlyMap<string, Visit | undefined>,
+  now: number,
+): Serving {
   const outages = ids.flatMap((id) => {
     const outage = findOutage(world, id, now);
     if (outage === undefined) return findFailingRequests(world, id, visits.get(id)) ?? [];

@@ -13,6 +13,7 @@ export function shownServiceState(
 ): ServiceShown["state"] | "failing" | "down" | "unreachable" | "completed" {
   const { state, failing, ready, findings = [] } = service;
   if (failing !== undefined) return "failing";
+  if (state === "running" && findings.some(({ rule }) => rule === "route-failing")) return "failing";
   if (state === "degraded" && ready === 0) return "down";
   if (shownState(service) === "running" && service.hasCompleted === true) return "completed";
   return state === "running" && findings.some(({ rule }) => rule === "routes-unserved") ? "unreachable" : shownState(service);

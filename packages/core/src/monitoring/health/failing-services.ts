@@ -4,7 +4,7 @@
  */
 import type { Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
-import { decideServing, listCompanions, listToVisit, visitFor } from "../../delivery/application/serving.ts";
+import { decideServing, listCompanions, listToVisit, visitFor, type Visit } from "../../delivery/application/serving.ts";
 import { services } from "../../delivery/application/state.ts";
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
@@ -22,11 +22,12 @@ import { isActive, isUnready, placements } from "../../workloads/placement/state
 import { workloads } from "../../workloads/workload/state.ts";
 import { alertRuleTable } from "../alert-rule/rules.ts";
 import { alerts, isCovered, silencePatterns } from "../alert/state.ts";
+import { maySeeThing } from "../finding/visibility.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { buildReason, withStatus } from "./wording.ts";
 
 /** What the entrances have counted of a service from `since` until they were next read. */
-export interface FailedRound {
+export interface CountedRequests {
   readonly since: number;
   readonly traffic: Traffic;
 }
@@ -34,11 +35,11 @@ export interface FailedRound {
 /** What this member has counted at the entrances, which is in no row. */
 export interface RecentTraffic {
   readonly now: number;
-  /** The newest rounds with errors. A round in which all requests have succeeded ends them. */
-  readonly failedRoundsOf: (service: string) => readonly FailedRound[];
+  /** Changes when the counts may have. */
+  readonly version: number;
+  /** The newest requests. None once a service has had only successes for some seconds. */
+  readonly countsOf: (service: string) => readonly CountedRequests[];
 }
-
-type Reader = Pick<Identity, "role">;
 
 const routeFailing = "route-failing";
 /** Without a later visitor, failed requests count for so long, as they do for the alert. */
@@ -49,11 +50,13 @@ const settleMs = 5_000;
 const errorsMin = 3;
 const namedMax = 3;
 
-export function withFailingServices(world: World, verdict: Verdict, traffic: RecentTraffic, reader: Reader): Verdict {
+export function withFailingServices(world: World, verdict: Verdict, traffic: RecentTraffic, reader: Identity): Verdict {
   // Without a quorum, nobody records which instances are ready.
   if (!verdict.quorum.holds) return verdict;
   const { now } = traffic;
-  const ids = Array.from(world.all(services), ({ id }) => id);
+  const ids = Array.from(world.all(services), ({ id }) => id).filter((id) =>
+    maySeeThing(world, reader, { noun: services.name, id }),
+  );
   const down = ids.flatMap((id) => findDown(world, id, now) ?? []);
   const failing = ids.flatMap((id) => findFailing(world, id, traffic, reader) ?? []);
   // Every release and restart passes through a start, so a start counts only beside a finding about a node.
@@ -86,18 +89,22 @@ function describeDown(world: World, { id, outlook, why }: Outage): string {
   return isHindered ? `is down: ${progress}` : `is down, and is starting by itself: ${progress}`;
 }
 
-function findFailing(world: World, id: string, { now, failedRoundsOf }: RecentTraffic, reader: Reader): Outage | undefined {
-  const recent = failedRoundsOf(id).filter(({ since }) => now - since <= rememberedMs);
-  if (recent.length === 0 || isLeftToAlerts(world, routeFailing, id) || listToVisit(world, [id], now).length === 0)
-    return undefined;
+function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {
+  const visit = recallVisit(world, id, traffic, reader);
+  if (visit === undefined || isLeftToAlerts(world, routeFailing, id)) return undefined;
+  const [outage] = decideServing(world, [id], new Map([[id, visit]]), traffic.now).outages;
+  return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
+}
+
+/** The visit that the counted requests stand for, if enough of them have failed. It costs the service no request. */
+export function recallVisit(world: World, id: string, { now, countsOf }: RecentTraffic, reader: Identity): Visit | undefined {
+  const recent = countsOf(id).filter(({ since }) => now - since <= rememberedMs);
+  if (recent.length === 0 || listToVisit(world, [id], now).length === 0) return undefined;
   const settledAt = findLastChange(world, id) + settleMs;
   const visitors = recent
     .filter(({ since }) => since >= settledAt)
-    .reduce((sum, round) => addTraffic(sum, round.traffic), noTraffic);
-  if (visitors.errors < errorsMin) return undefined;
-  const visit = visitFor(reader, { visitors, frontPages: [] });
-  const [outage] = decideServing(world, [id], new Map([[id, visit]]), now).outages;
-  return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
+    .reduce((sum, count) => addTraffic(sum, count.traffic), noTraffic);
+  return visitors.errors < errorsMin ? undefined : visitFor(reader, { visitors, frontPages: [] });
 }
 
 /** The client may be the only visitor or a scanner, which only a person can tell apart. */

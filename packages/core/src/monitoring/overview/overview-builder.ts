@@ -3,6 +3,7 @@ import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { severitiesOfNodes } from "../alert/of-node.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { fences, isFencedOff } from "../../fencing/fence/state.ts";
+import { withFailingServices, type RecentTraffic } from "../health/failing-services.ts";
 import { evaluateHealth, type MemberObservation } from "../health/verdict.ts";
 import type { Severity } from "../../kernel/condition.ts";
 import { byName, type World } from "../../kernel/world.ts";
@@ -18,6 +19,8 @@ export interface Viewpoint {
   readonly index: number;
   /** What that member observes of the others now. Undefined for an overview of the past. */
   readonly observation: MemberObservation | undefined;
+  /** Undefined for an overview of the past, too. */
+  readonly traffic?: RecentTraffic | undefined;
 }
 
 export interface NodeChanges {
@@ -26,6 +29,9 @@ export interface NodeChanges {
   /** For a tenant: none of the changed things is theirs. */
   readonly isOthersOnly?: boolean;
 }
+
+/** All readers share an overview, so it shows no more than a viewer may see. */
+const anyViewer = { name: "", role: "viewer" } as const;
 
 const nodeNouns: ReadonlySet<string> = new Set([members.name, agents.name, fences.name]);
 
@@ -88,9 +94,10 @@ export class OverviewBuilder {
     return changes;
   }
 
-  parts({ member, index, observation }: Viewpoint): OverviewParts {
+  parts({ member, index, observation, traffic }: Viewpoint): OverviewParts {
     const cluster = theCluster(this.#world)?.row;
-    const verdict = evaluateHealth(this.#world, index, observation);
+    const byAlerts = evaluateHealth(this.#world, index, observation);
+    const verdict = traffic === undefined ? byAlerts : withFailingServices(this.#world, byAlerts, traffic, anyViewer);
     const { name = "", provider = "", size = 0, featureLevel = 0 } = cluster ?? {};
     return {
       cluster: { name, provider, size, featureLevel },

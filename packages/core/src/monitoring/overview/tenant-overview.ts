@@ -7,6 +7,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { showFiring } from "../alert/show.ts";
+import { withFailingServices } from "../health/failing-services.ts";
 import type { Verdict } from "../health/shapes.ts";
 import { countAlerts, reasonsOfAlerts } from "../health/verdict.ts";
 import { buildReason, withStatus } from "../health/wording.ts";
@@ -58,7 +59,7 @@ export class TenantOverviewBuilder {
     return { nodes: [], removedNodes: [], isOthersOnly };
   }
 
-  parts({ member, index, observation }: Viewpoint): OverviewParts {
+  parts({ member, index, observation, traffic }: Viewpoint): OverviewParts {
     const { name = "", featureLevel = 0 } = theCluster(this.#world)?.row ?? {};
     const leader = observation?.leader ?? null;
     return {
@@ -66,14 +67,14 @@ export class TenantOverviewBuilder {
       status: { member, leader, term: 0, stale: leader === null },
       members: [],
       ...listOperations(this.#operations.values()),
-      verdict: this.#verdict({ index, cluster: name, member, leader }),
+      verdict: this.#verdict({ index, cluster: name, member, leader }, traffic),
     };
   }
 
-  #verdict(head: Pick<Verdict, "index" | "cluster" | "member" | "leader">): Verdict {
+  #verdict(head: Pick<Verdict, "index" | "cluster" | "member" | "leader">, traffic: Viewpoint["traffic"]): Verdict {
     const firing = showFiring(this.#world).filter(({ thing }) => maySeeThing(this.#world, this.#reader, thing));
     const holds = head.leader !== null;
-    const verdict = withStatus({
+    const byAlerts = withStatus({
       ...head,
       quorum: { voters: 0, needed: 0, answering: 0, holds },
       reasons: [
@@ -85,6 +86,7 @@ export class TenantOverviewBuilder {
       ],
       alerts: countAlerts(firing),
     });
+    const verdict = traffic === undefined ? byAlerts : withFailingServices(this.#world, byAlerts, traffic, this.#reader);
     const tenant = tenantOf(this.#reader);
     const headline = tenant === undefined ? "your applications have no alert" : `tenant ${tenant} has no alert`;
     return verdict.status === "healthy" ? { ...verdict, headline } : verdict;

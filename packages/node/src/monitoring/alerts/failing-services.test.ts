@@ -2,6 +2,8 @@
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
+import { TenantOverviewBuilder } from "@aether/core/internal/monitoring/overview/tenant-overview";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
@@ -13,8 +15,8 @@ const onlyVisitor = client(0, 6, { errors: 6, path: "/cgi-bin/notes" });
 
 /** `traffic` is that of `web`, in the round that began at `since`. */
 function askHealth(site: WatchedSite, traffic?: Traffic, { since = site.clock.now() - roundMs, reader = operator } = {}) {
-  const failedRoundsOf = (service: string) => (service === "web" && traffic !== undefined ? [{ since, traffic }] : []);
-  return withFailingServices(site.world, evaluateHealth(site.world, 1), { now: site.clock.now(), failedRoundsOf }, reader);
+  const countsOf = (service: string) => (service === "web" && traffic !== undefined ? [{ since, traffic }] : []);
+  return withFailingServices(site.world, evaluateHealth(site.world, 1), { now: site.clock.now(), version: 0, countsOf }, reader);
 }
 
 describe("failing requests", () => {
@@ -32,6 +34,21 @@ describe("failing requests", () => {
   it("show a viewer no path, which may hold a token", async () => {
     const verdict = askHealth(await serving(), onlyVisitor, { reader: { ...operator, role: "viewer" } });
     expect(verdict.headline).toBe("shop/web has failed 6 of its last 6 requests, all from one client");
+  });
+
+  it("lead the dashboard and a scoped health too, without a path, and no other tenant hears of them", async () => {
+    const { world, clock } = await serving();
+    const countsOf = (service: string) => (service === "web" ? [{ since: clock.now() - roundMs, traffic: onlyVisitor }] : []);
+    const observation = { member: "n1", leader: "n1", unheard: [] };
+    const viewpoint = { member: "n1", index: 1, observation, traffic: { now: clock.now(), version: 0, countsOf } };
+    const builders = [
+      new OverviewBuilder(world),
+      new TenantOverviewBuilder(world, { name: "ann", role: "viewer" }),
+      new TenantOverviewBuilder(world, { name: "bob@acme", role: "viewer" }),
+    ];
+    const failure = "shop/web has failed 6 of its last 6 requests, all from one client";
+    const headlines = builders.map((builder) => builder.parts(viewpoint).verdict.headline);
+    expect(headlines).toEqual([failure, failure, "tenant acme has no alert"]);
   });
 
   it.each([

@@ -10,10 +10,11 @@ export const verdictHandlers: readonly Handler<{
   readonly store: EventStore;
   readonly observer: { now(): MemberObservation };
   /** Absent at a member that has restarted without a quorum, which counts no requests. */
-  readonly readTraffic?: () => RecentTraffic;
+  readonly readTraffic?: () => Promise<RecentTraffic>;
 }>[] = [
-  handle(verdictRoutes.routes.get, ({ store, observer, readTraffic }, { caller }) => {
+  handle(verdictRoutes.routes.get, async ({ store, observer, readTraffic }, { caller }) => {
+    const traffic = await readTraffic?.();
     const verdict = withChecklistNotes(store.world, evaluateHealth(store.world, store.applied, observer.now()));
-    return readTraffic === undefined ? verdict : withFailingServices(store.world, verdict, readTraffic(), caller);
+    return traffic === undefined ? verdict : withFailingServices(store.world, verdict, traffic, caller);
   }),
 ];

@@ -11,6 +11,7 @@ import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { loadPastWorld } from "../history/handlers.ts";
 import type { Past, PastWorld } from "../history/past.ts";
 import { handle, handleRaw, type Handler, type RawRequest } from "../../cluster/server/handler.ts";
+import type { TelemetryService } from "../telemetry/service.ts";
 import { liveLimits, type LiveOverview } from "./live.ts";
 import { newestEntries, searchLog } from "./search.ts";
 import type { TenantOverviews } from "./tenant-overviews.ts";
@@ -23,6 +24,7 @@ export interface OverviewHandlerParts extends OperationDeps {
   readonly overview: LiveOverview;
   readonly tenantOverviews: TenantOverviews;
   readonly past: Past;
+  readonly telemetry: Pick<TelemetryService, "readRecentTraffic">;
 }
 
 const searchesMax = 8;
@@ -37,6 +39,7 @@ export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
       if ("rejected" in overview) return overview;
       const then = await loadPastWorld(d.past, request);
       if (then !== null && "rejected" in then) return then;
+      if (then === null) await d.telemetry.readRecentTraffic();
       const body = then === null ? await overview.read() : JSON.stringify(await buildOverview(d, then));
       request.res.setHeader("content-type", "application/json").end(body);
       return undefined;

@@ -31,9 +31,10 @@ const joined = (name: string, rack = "r1") => [
   }),
   agent.AgentAdmitted.of(name, {}),
 ];
+const recentTraffic = () => ({ now: 0, version: 0, countsOf: () => [] });
 const open = (limits: Partial<typeof liveLimits> = {}): LiveOverview =>
   new LiveOverview(
-    { store: log, observe: () => observe, clock: () => 0, onError: (error) => expect.fail(String(error)) },
+    { store: log, observe: () => observe, recentTraffic, clock: () => 0, onError: (error) => expect.fail(String(error)) },
     { ...liveLimits, gapMs: 5, ...limits },
   );
 const read = async (from = live) => JSON.parse(String(await from.read())) as Overview;

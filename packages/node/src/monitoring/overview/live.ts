@@ -4,6 +4,7 @@
  */
 import type { Writable } from "node:stream";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import type { RecentTraffic } from "@aether/core/internal/monitoring/health/failing-services";
 import type { MemberObservation } from "@aether/core/internal/monitoring/health/verdict";
 import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
 import {
@@ -26,6 +27,7 @@ export interface LiveParts {
   readonly reader?: Identity;
   /** What this member knows besides its rows, such as which members it does not hear. */
   readonly observe: () => MemberObservation;
+  readonly recentTraffic: () => RecentTraffic;
   /** Cluster time. */
   readonly clock: () => number;
   readonly onError: (error: unknown) => void;
@@ -68,7 +70,7 @@ export class LiveOverview {
   /** The things that changed since the last refresh. Null means all. */
   #changed: Set<string> | null = null;
   #refreshing: Promise<void> | null = null;
-  /** The last observation, as JSON. */
+  /** The last observation and the version of the traffic, as JSON. */
   #observation = "";
   #usedAt = 0;
   #sentAt = 0;
@@ -151,15 +153,17 @@ export class LiveOverview {
     const changed = this.#changed;
     const index = store.applied;
     const observation = this.#parts.observe();
+    const traffic = this.#parts.recentTraffic();
+    const observed = JSON.stringify([observation, traffic.version]);
     this.#changed = new Set();
-    const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(observation) === this.#observation;
+    const isQuiet = changed?.size === 0 && index === before?.index && observed === this.#observation;
     if (isQuiet) return this.#send({}, index);
-    this.#observation = JSON.stringify(observation);
+    this.#observation = observed;
     const { nodes, removedNodes, isOthersOnly = false } = await readTurns.run(view.update(changed, observation.unheard));
     const entries = isOthersOnly ? [] : await newestEntries(store, before?.index ?? 0, index, person);
     // The overview was stopped while this step waited.
     if (this.#run?.view !== view) return;
-    const parts = differing(before, withoutQuotedValues(view.parts({ member: observation.member, index, observation })));
+    const parts = differing(before, withoutQuotedValues(view.parts({ member: observation.member, index, observation, traffic })));
     this.#state = { ...before, ...parts, index, entries: [...(before?.entries ?? []), ...entries].slice(-entriesKept) } as State;
     if (nodes.length + removedNodes.length > 0) this.#nodesJson = null;
     const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))].filter(

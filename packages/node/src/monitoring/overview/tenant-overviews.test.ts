@@ -18,6 +18,7 @@ function start(leader: string | null = "n1") {
   for (const events of readyCluster(3).entries) log.write(events);
   const observe = () => ({ member: "n1", leader, unheard: ["n3"] });
   const overviews = new TenantOverviews({
+    recentTraffic: () => ({ now: 0, version: 0, countsOf: () => [] }),
     store: log,
     observe,
     clock: () => 0,

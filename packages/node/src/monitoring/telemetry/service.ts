@@ -9,6 +9,7 @@ import { visibleService } from "@aether/core/internal/delivery/application/state
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { fillPath } from "@aether/core/internal/kernel/route";
+import type { RecentTraffic } from "@aether/core/internal/monitoring/health/failing-services";
 import { keptMeasureNames, roundMs, type SampleRound } from "@aether/core/internal/monitoring/telemetry/measures";
 import {
   telemetryRoutes,
@@ -51,6 +52,7 @@ interface SeriesQuery {
 const askMs = { samples: 4_000, series: 1_500 };
 /** A round starts this long after its step begins, so that no member's clock puts it into the step before. */
 const roundOffsetMs = 1_000;
+const unsettledEveryMs = 2_500;
 const readsMax = 32;
 
 export class TelemetryService {
@@ -59,6 +61,7 @@ export class TelemetryService {
   readonly #history: History;
   readonly #traffic: TrafficHistory;
   #timer: NodeJS.Timeout | undefined;
+  readonly #unsettledTimer: NodeJS.Timeout;
   /** Null while nothing is being written. */
   #writing: Promise<void> | null;
   /** One read at a time: the log needs the threads that read files, too. */
@@ -79,6 +82,8 @@ export class TelemetryService {
     this.#reading = this.#writing = this.#write(this.#history.open());
     this.feed.onRound((round) => this.#record(round));
     this.#schedule();
+    const readUnsettled = () => void this.#traffic.readUnsettled(parts.clock()).catch((error: Error) => this.#warn(error));
+    this.#unsettledTimer = setInterval(readUnsettled, unsettledEveryMs).unref();
   }
 
   /** The history is kept by name, so the steps before the present host joined are left empty. */
@@ -124,7 +129,16 @@ export class TelemetryService {
 
   readonly trafficTotalOf: TrafficHistory["totalOf"] = (service, tenant) => this.#traffic.totalOf(service, tenant);
 
-  readonly failedRoundsOf: TrafficHistory["failedRoundsOf"] = (service) => this.#traffic.failedRoundsOf(service);
+  /** As last read. */
+  get recentTraffic(): RecentTraffic {
+    return { now: this.#parts.clock(), version: this.#traffic.version, countsOf: (service) => this.#traffic.countsOf(service) };
+  }
+
+  /** Asks the entrances first, for all services at once. */
+  readonly readRecentTraffic = async (): Promise<RecentTraffic> => {
+    await this.#traffic.catchUp(this.#parts.clock());
+    return this.recentTraffic;
+  };
 
   readonly onTraffic: TrafficHistory["onRound"] = (listener) => this.#traffic.onRound(listener);
 
@@ -136,6 +150,7 @@ export class TelemetryService {
   async stop(): Promise<void> {
     this.#stopped = true;
     clearTimeout(this.#timer);
+    clearInterval(this.#unsettledTimer);
     this.#parts.http.close();
     await this.#writing;
     await this.#write(this.#history.save());

@@ -1,9 +1,10 @@
 import { RoutingRemoved, RoutingSet } from "@aether/core/internal/delivery/routing/events";
+import { routings } from "@aether/core/internal/delivery/routing/state";
 import { canary } from "@aether/core/internal/delivery/routing/testing/samples";
 import { latencyBucket, noTraffic, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { TrafficHistory } from "./traffic-history.ts";
 
 const t0 = Date.UTC(2026, 0, 1);
@@ -25,6 +26,7 @@ function shop() {
     world,
     asked,
     history,
+    answer: (...readings: TrafficReading[]) => void (next = readings),
     round: (...readings: TrafficReading[]) => ((next = readings), history.round((now += 10_000))),
     last: (steps: number, name = "shop") => history.series(name, now, steps * 10_000),
   };
@@ -45,15 +47,49 @@ it("the entrances' counters become rates and latencies; what a silent entrance h
   });
 });
 
-it("keeps the rounds with errors while nobody visits, until a round has only successes", async () => {
-  const { round, history } = shop();
-  for (const requests of [0, 2, 2, 3]) await round(reading("a", requests, requests));
-  expect(history.failedRoundsOf("shop")).toMatchObject([
-    { since: t0 + 10_000, traffic: { errors: 2 } },
-    { since: t0 + 30_000, traffic: { errors: 1 } },
-  ]);
-  await round(reading("a", 4, 3));
-  expect(history.failedRoundsOf("shop")).toEqual([]);
+describe("recent failures", () => {
+  it("stay while nobody visits, until a round has only successes", async () => {
+    const { round, history } = shop();
+    for (const requests of [0, 2, 2, 3]) await round(reading("a", requests, requests));
+    expect(history.countsOf("shop")).toMatchObject([
+      { since: t0 + 30_000, traffic: { errors: 1 } },
+      { since: t0 + 10_000, traffic: { errors: 2 } },
+    ]);
+    await round(reading("a", 4, 3));
+    expect(history.countsOf("shop")).toEqual([]);
+  });
+
+  it("are known as soon as somebody asks, by one reading that all askers share, and the round still counts them", async () => {
+    const { world, round, history, answer, asked, last } = shop();
+    world.apply([RoutingSet.of("wiki", { revision: 1, routing: canary })]);
+    await round(reading("a", 0));
+    answer(reading("a", 10, 10));
+    await Promise.all([history.catchUp(t0 + 12_000), history.catchUp(t0 + 12_100)]);
+    expect(history.countsOf("shop")).toMatchObject([{ since: t0 + 10_000, traffic: { errors: 10 } }]);
+    expect(asked).toEqual([2, 2]);
+    await round(reading("a", 10, 10));
+    expect(last(1).errors).toEqual([1]);
+  });
+
+  it("are not ended by a success between two errors, and a busy service is judged by its last moments", async () => {
+    const { round, history, answer } = shop();
+    await round(reading("a", 0));
+    await round(reading("a", 1_000, 3));
+    answer(reading("a", 1_001, 3));
+    await history.readUnsettled(t0 + 22_000);
+    expect(history.countsOf("shop")).toHaveLength(2);
+    answer(reading("a", 1_101, 103));
+    await history.readUnsettled(t0 + 24_000);
+    expect(history.countsOf("shop")).toMatchObject([{ traffic: { requests: 100, errors: 100 } }]);
+  });
+
+  it("are read between the rounds only just after a change or an error", async () => {
+    const { world, history, asked } = shop();
+    const changedAt = world.get(routings, "shop")!.at;
+    await history.readUnsettled(changedAt + 5_000);
+    await history.readUnsettled(changedAt + 20_000);
+    expect(asked).toEqual([1]);
+  });
 });
 
 it("a new service does not get the traffic of a removed one of its name", async () => {

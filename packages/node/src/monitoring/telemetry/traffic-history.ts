@@ -12,14 +12,18 @@ import {
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-series";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { FailedRound } from "@aether/core/internal/monitoring/health/failing-services";
+import type { CountedRequests } from "@aether/core/internal/monitoring/health/failing-services";
 import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { TrafficRound } from "@aether/core/internal/monitoring/alert-evaluation/traffic-evaluator";
+import { RecentFailures } from "./recent-failures.ts";
 
 /** With the most routings that a cluster can have, each is read in every fourth round. */
 const routingsPerRound = 250;
-const failedRoundsMax = 6;
+/** For so long after an error or a change of its routes, a service is also read between the rounds. */
+const unsettledMs = 15_000;
+/** Readers share a reading that is younger. */
+const sharedMs = 1_000;
 
 /** `at` is cluster time. */
 export type TrafficListener = (round: TrafficRound, at: number) => void;
@@ -33,8 +37,7 @@ interface Kept {
   readonly readAt: Map<string, number>;
   /** All that this member has seen the entrances count. */
   total: Traffic;
-  /** The newest last. A round in which all requests have succeeded empties it. */
-  failedRounds: readonly FailedRound[];
+  readonly failures: RecentFailures;
   /** Its `describeTotals`, while nobody visits it. */
   idleTotals?: string | undefined;
 }
@@ -48,6 +51,9 @@ export class TrafficHistory {
   #waiting: string[] = [];
   /** The routings with failed requests at their last reading. They do not wait for their turn, so that an alert comes within a minute. */
   #failing: readonly string[] = [];
+  #catchingUp = { at: -Infinity, done: Promise.resolve() };
+  /** Rises whenever `countsOf` may have changed, or grown too old. */
+  version = 0;
 
   constructor(world: World, read: ReadTraffic) {
     this.#world = world;
@@ -89,13 +95,40 @@ export class TrafficHistory {
       kept.idleTotals = isIdle ? totals.get(name) : undefined;
       kept.total = addTraffic(kept.total, counted);
       if (since > -Infinity) kept.series.add(since, at, figuresOf(perSecond));
-      if (counted.errors > 0) kept.failedRounds = [...kept.failedRounds, { since, traffic: counted }].slice(-failedRoundsMax);
-      else if (counted.requests > 0) kept.failedRounds = [];
+      if (readings.length > 0) kept.failures.take(readings, at);
       // An entrance's first reading only sets its start, and says nothing of the service.
       if (since > -Infinity || readings.length === 0) round.set(name, counted);
     }
     this.#failing = [...round].flatMap(([name, { errors, unanswered = 0 }]) => (errors + unanswered > 0 ? name : []));
+    this.version++;
     for (const listener of this.#listeners) listener(round, at);
+  }
+
+  /** For a person who asks now. In a cluster with more routings than a round reads, the others wait for their round. */
+  catchUp(at: number): Promise<void> {
+    if (at - this.#catchingUp.at >= sharedMs) this.#catchingUp = { at, done: this.#readFailures(at, () => true) };
+    return this.#catchingUp.done;
+  }
+
+  /** Errors count only from a reading after the last change. So such a reading must not wait for the next round. */
+  readUnsettled(at: number): Promise<void> {
+    return this.#readFailures(at, (changedAt, { failures }) => at - Math.max(changedAt, failures.failedAt) < unsettledMs);
+  }
+
+  async #readFailures(at: number, isWanted: (changedAt: number, kept: Kept) => boolean): Promise<void> {
+    const wanted = new Map<string, Kept>();
+    for (const routing of this.#world.all(routings)) {
+      const kept = this.#keep(routing.id);
+      if (kept !== undefined && wanted.size < routingsPerRound && isWanted(routing.at, kept)) wanted.set(routing.id, kept);
+    }
+    if (wanted.size === 0) return;
+    const readings = await this.#read([...wanted.keys()]);
+    if (readings.length === 0) return;
+    for (const { failures } of wanted.values()) {
+      if (readTurns.due) await readTurns.next();
+      failures.take(readings, at);
+    }
+    this.version++;
   }
 
   series(service: string, now: number, lastMs: number): TrafficSeries {
@@ -107,8 +140,8 @@ export class TrafficHistory {
     return { service, stepMs, times, ...Object.fromEntries(named) } as TrafficSeries;
   }
 
-  failedRoundsOf(service: string): readonly FailedRound[] {
-    return this.#kept.get(service)?.failedRounds ?? [];
+  countsOf(service: string): readonly CountedRequests[] {
+    return this.#kept.get(service)?.failures.counts ?? [];
   }
 
   /** Undefined unless the service has routes, and they are this tenant's. */
@@ -129,6 +162,7 @@ export class TrafficHistory {
       const kept = this.#kept.get(name);
       if (kept === undefined || kept.idleTotals !== totals.get(name)) continue;
       idle.add(name);
+      kept.failures.take([], at);
       const since = Math.max(...kept.readAt.values());
       if (since < at) kept.series.add(since, at, figuresOf({ ...noTraffic, clientErrors: 0 }));
       for (const { entrance } of readings) kept.readAt.set(entrance, at);
@@ -138,20 +172,26 @@ export class TrafficHistory {
 
   *#beginPass(): Generator<void, void, undefined> {
     for (const name of new Set([...this.#kept.keys(), ...Array.from(this.#world.all(routings), ({ id }) => id)])) {
-      const row = this.#world.get(routings, name)?.row;
-      if (row === undefined || row.routing.routes.length === 0) this.#kept.delete(name);
-      else if (this.#kept.get(name)?.created !== row.created)
-        this.#kept.set(name, {
-          created: row.created,
-          meter: new TrafficMeter(name),
-          series: new RecentSeries(trafficColumns.length),
-          readAt: new Map(),
-          total: noTraffic,
-          failedRounds: [],
-        });
+      this.#keep(name);
       yield;
     }
     this.#waiting = [...this.#kept.keys()];
+  }
+
+  /** Begins or ends what is kept of a service, as its routes come and go. */
+  #keep(name: string): Kept | undefined {
+    const row = this.#world.get(routings, name)?.row;
+    if (row === undefined || row.routing.routes.length === 0) this.#kept.delete(name);
+    else if (this.#kept.get(name)?.created !== row.created)
+      this.#kept.set(name, {
+        created: row.created,
+        meter: new TrafficMeter(name),
+        series: new RecentSeries(trafficColumns.length),
+        readAt: new Map(),
+        total: noTraffic,
+        failures: new RecentFailures(name),
+      });
+    return this.#kept.get(name);
   }
 }
 
