@@ -14,9 +14,9 @@ import { Card, Empty, Loaded, Mark, ThingLink, Time } from "./basics.tsx";
 /** People are named; what members and agents do is the cluster's own doing. */
 const personOf = (actor: string): string | undefined => /^(?:operator|viewer):(.+)/.exec(actor)?.[1];
 
-function EventSentence({ event, actor }: { readonly event: LogEvent; readonly actor: string }) {
-  const { before, name, after, thing, tone } = describeEvent(event);
-  const person = personOf(actor);
+function EventSentence({ event, entry }: { readonly event: LogEvent; readonly entry: BriefEntry }) {
+  const { before, name, after, thing, tone } = describeEvent(event, entry);
+  const person = personOf(entry.actor);
   return (
     <>
       <Mark tone={tone} />
@@ -41,7 +41,7 @@ export function Events({ entries, limit }: { readonly entries: readonly BriefEnt
     <ol class="lines">
       {lines.map(({ entry, event, key }, at) => (
         <li key={key} class={shown().now - entry.at < 60_000 ? "recent" : undefined}>
-          <EventSentence event={event} actor={entry.actor} />
+          <EventSentence event={event} entry={entry} />
           {entry.omitted > 0 && lines[at - 1]?.entry !== entry && <span class="quiet">and {entry.omitted} more</span>}
           <Time at={entry.at} />
         </li>
@@ -125,7 +125,8 @@ export function LogPage({ query }: { readonly query: Query }) {
   );
 }
 
-function Entry({ entry: { index, at, actor, cause, events, omitted } }: { readonly entry: BriefEntry }) {
+function Entry({ entry }: { readonly entry: BriefEntry }) {
+  const { index, at, actor, cause, events, omitted } = entry;
   const [isOpen, setOpen] = useState(false);
   return (
     <li>
@@ -133,7 +134,7 @@ function Entry({ entry: { index, at, actor, cause, events, omitted } }: { readon
       <div>
         {(events as LogEvent[]).map((event, place) => (
           <div key={place} class="said">
-            <EventSentence event={event} actor={actor} />
+            <EventSentence event={event} entry={entry} />
           </div>
         ))}
         {omitted > 0 && <p class="quiet">and {counted(omitted, "more event")}</p>}

@@ -97,7 +97,7 @@ export function Changes({ plan, command }: { readonly plan: Plan; readonly comma
             <li key={`${thing.noun}/${thing.id}`}>
               <Status of={kind} tone={tones[kind]}>
                 <span>
-                  <b>{`${thing.noun} ${thing.id}`}</b> {outcome}
+                  <b>{`${thing.noun} ${thing.name ?? thing.id}`}</b> {outcome}
                 </span>
               </Status>
               {fields.slice(0, fieldsMax).map(({ field, from, to }) => (
@@ -108,11 +108,11 @@ export function Changes({ plan, command }: { readonly plan: Plan; readonly comma
             </li>
           );
         })}
-        {kept.slice(0, thingsMax).map(({ noun, id, why }) => (
+        {kept.slice(0, thingsMax).map(({ noun, id, name = id, why }) => (
           <li>
             <Status of="kept" tone="idle">
               <span>
-                <b>{`${noun} ${id}`}</b> {changing.has(`${noun}/${id}`) ? "stays in part" : "stays as it is"}: {why}
+                <b>{`${noun} ${name}`}</b> {changing.has(`${noun}/${id}`) ? "stays in part" : "stays as it is"}: {why}
               </span>
             </Status>
           </li>

@@ -2,9 +2,10 @@
  * Events in plain sentences. One that has no sentence here, as of a newer release, is spelled out from its type.
  * A request never reads as its result: "is told to stop", not "was stopped".
  */
+import type { BriefEntry } from "@aether/core/internal/monitoring/overview/shapes";
 import type { Tone } from "./tones.ts";
 import { cut, sentenceCase, valueText } from "./words.ts";
-import { releaseTitle } from "@aether/core/internal/workloads/names/words";
+import { nameInPlan, releaseTitle } from "@aether/core/internal/workloads/names/words";
 
 export interface LogEvent {
   readonly type: string;
@@ -151,7 +152,8 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   BackupRecorded: ({ commit }) => `${String(commit).slice(0, 8)} was made`,
 };
 
-export function describeEvent(event: LogEvent): Sentence {
+/** `entry` has the names that differ from their ids. */
+export function describeEvent(event: LogEvent, entry: Pick<BriefEntry, "names"> = {}): Sentence {
   const { type, id } = event;
   if (/^Access(Opened|Closed)$/.test(type) && "by" in event) return accessSentence(event);
   // Up to the verb: "EnrollmentRule" of "EnrollmentRuleDeclared".
@@ -167,9 +169,10 @@ export function describeEvent(event: LogEvent): Sentence {
   const tone = typeof phrase === "string" ? "idle" : phrase[1];
   if (noun === "" && nameless.test(type)) return { before, name: "", after, thing: null, tone };
   const subject: string = (type === "LeaderElected" ? event["node"] : null) ?? id;
-  if (noun === "deployment") return { before: "", name: sentenceCase(releaseTitle(id)), after, thing: `${noun}/${id}`, tone };
+  const known = nameInPlan(entry, subject);
+  if (noun === "deployment") return { before: "", name: sentenceCase(releaseTitle(known)), after, thing: `${noun}/${id}`, tone };
   // A placement is named as its instance, without its random end. A digest is cut to 12 digits.
-  const name = noun === "placement" ? subject.replace(/\.\w{8}$/, "") : subject.replace(/^(sha256:\w{12})\w+$/, "$1");
+  const name = noun === "placement" ? known.replace(/\.\w{8}$/, "") : known.replace(/^(sha256:\w{12})\w+$/, "$1");
   return { before, name, after, thing: `${noun}/${subject}`, tone };
 }
 

@@ -160,7 +160,7 @@ function Timelines({ data }: { readonly data: readonly Data[] }) {
             pageRows={10}
             keyOf={({ volume }) => volume.id}
             columns={{
-              Volume: ({ volume }) => <ThingLink thing={`volume/${volume.id}`} />,
+              Volume: ({ volume }) => <ThingLink thing={`volume/${volume.id}`}>{shownVolumeName(volume)}</ThingLink>,
               "Last backup": ({ catalog }) => (catalog?.backups[0] ? <Time at={catalog.backups[0].at} /> : "none"),
               Next: ({ catalog }) => (catalog?.nextBackupAt ? <Time at={catalog.nextBackupAt} /> : "only by hand"),
             }}

@@ -8,8 +8,8 @@ import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 export const leftBehindLines = (leftBehind: readonly KeptData[] = []): readonly string[] =>
   leftBehind.map(
-    ({ volume, snapshot, keptUntil }) =>
-      `the restore of ${volume} can be undone until ${momentText(keptUntil)}, but not after a migration: the snapshot ${snapshot} stays behind`,
+    ({ volume, volumeName = volume, snapshot, keptUntil }) =>
+      `the restore of ${volumeName} can be undone until ${momentText(keptUntil)}, but not after a migration: the snapshot ${snapshot} stays behind`,
   );
 
 export async function confirmLeftBehind(

@@ -30,15 +30,15 @@ export function listLooseEnds(
       what: `the bytes of artifact ${shortDigest(digest)} (${file}), unless the remote has them`,
       command: "aether artifact upload FILE",
     })),
-    ...kept.map(({ noun, id, why }) => {
-      const [, reason = why, command = `aether ${showCommands[noun] ?? `events --for ${noun}/`}${id}`] =
+    ...kept.map(({ noun, id, name = id, why }) => {
+      const show = noun in showCommands ? `${showCommands[noun]}${name}` : `events --for ${noun}/${id}`;
+      const [, reason = why, command = `aether ${show}`] =
         /^(.*): (aether .*?)(?: does it| changes that| brings up new ones)?$/.exec(why) ?? [];
-      return { what: `${noun} ${id}: ${reason}`, command };
+      return { what: `${noun} ${name}: ${reason}`, command };
     }),
   ];
 }
 
-/** Empty when there are none. `flags` follow each command. */
 /** The names of the services and volumes that `listLooseEnds` mentions. */
 export async function lookUpLooseNames(
   api: Api,
@@ -53,6 +53,7 @@ export async function lookUpLooseNames(
   return (id) => (missingVolumes.includes(id) ? nameOfMissing(id) : nameOfService(id));
 }
 
+/** Empty when there are none. `flags` follow each command. */
 export function renderLooseEnds(ends: readonly LooseEnd[], flags = ""): string {
   if (ends.length === 0) return "";
   const lines = ends.slice(0, shownMax).map(({ what, command }) => `  ${printable(what)}\n    ${printable(command)}${flags}\n`);

@@ -18,6 +18,7 @@ export interface ShownField {
 export interface ShownThing {
   readonly noun: string;
   readonly id: string;
+  readonly name?: string;
   readonly kind: "created" | "changed" | "removed";
   readonly fields: readonly ShownField[];
 }
@@ -39,7 +40,7 @@ export interface ShownPlan extends Pick<
   readonly changed: number;
   readonly removed: number;
   readonly unchanged: number;
-  readonly kept: readonly { readonly noun: string; readonly id: string; readonly why: string }[];
+  readonly kept: RestorePlan["kept"];
   readonly things: readonly ShownThing[];
 }
 
@@ -123,8 +124,8 @@ export function formatSummary(plan: Omit<ShownPlan, "things">): string {
 export const isEmpty = ({ created, changed, removed }: Pick<ShownPlan, "created" | "changed" | "removed">): boolean =>
   created + changed + removed === 0;
 
-const formatName = ({ noun, id }: { readonly noun: string; readonly id: string }): string =>
-  `${noun} ${printable(noun === ("artifact" satisfies NounName) ? shortDigest(id) : id)}`;
+const formatName = ({ noun, id, name = id }: Pick<ShownThing, "noun" | "id" | "name">): string =>
+  `${noun} ${printable(noun === ("artifact" satisfies NounName) ? shortDigest(id) : name)}`;
 
 const signs = { created: ["green", "+"], changed: ["yellow", "~"], removed: ["red", "-"] } as const;
 

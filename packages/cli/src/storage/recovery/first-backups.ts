@@ -19,7 +19,7 @@ export interface VolumeWithoutBackup {
  * else alone. Returns the volumes that have no backup afterwards.
  */
 export async function makeFirstBackups(session: Session): Promise<readonly VolumeWithoutBackup[]> {
-  const { api } = session;
+  const { api, shell } = session;
   const faults = new Map<string, string | undefined>();
   /** By repository. Each further attempt there would take another minute. */
   const silences = new Map<string | null, string>();
@@ -27,6 +27,8 @@ export async function makeFirstBackups(session: Session): Promise<readonly Volum
     for (const request of [requestWhole, requestAlone]) {
       const { backups, nextBackupAt, repository } = await readCatalog(api, volume.id);
       if (backups.length > 0 || nextBackupAt === null) break;
+      if (request === requestWhole)
+        shell.err(`making the first backup of ${volume.fullName ?? volume.id}, which a rebuild would lose otherwise\n`);
       const fault = silences.get(repository) ?? (await findFault(session, request(api, volume)));
       faults.set(volume.id, fault);
       if (fault !== undefined && parseSilentStore(fault) !== undefined) silences.set(repository, fault);

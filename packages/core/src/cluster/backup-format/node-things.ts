@@ -15,6 +15,7 @@ import { Desired } from "../agent/events.ts";
 import { isBoundAgent } from "../agent/restore.ts";
 import { agentLifecycle, agents, isMemberName, type AgentRow } from "../agent/state.ts";
 import type { WantedThing } from "./thing-files.ts";
+import { restoreOnlyCommand } from "../../kernel/restore-command.ts";
 
 /** What a backup has of a node's agent. `isChosen` is false if `--only` leaves the agent out. */
 export interface BackedUpAgent {
@@ -53,7 +54,7 @@ export function findKeptProfile(
   const [reason] = registry.nouns.flatMap(({ backup }) => backup?.explainKeptProfile?.(world, id, goal.profile, goals) ?? []);
   if (reason === undefined) return null;
   return {
-    why: `it keeps its pool, class and labels, because ${reason}; to restore them all the same: aether backup restore COMMIT --only agent/${id}`,
+    why: `it keeps its pool, class and labels, because ${reason}; to restore them all the same: ${restoreOnlyCommand(`agent/${id}`)}`,
     goal: { ...goal, profile: { ...row.profile, limits: goal.profile.limits } },
   };
 }

@@ -189,9 +189,10 @@ const same = (a: unknown, b: unknown): boolean => (a === undefined || b === unde
 
 /**
  * Parses the patterns of `--only`: `setting/cpu_*`, `node/n1`, or a noun alone. `*` stands for anything within an id, slashes included. One
- * matching pattern is enough. Throws RangeError on a noun that backups do not have.
+ * matching pattern is enough, and it may match the name that `nameOf` gives.
+ * Throws RangeError on a noun that backups do not have.
  */
-export function chosenBy(registry: Registry, patterns: readonly string[]): Chosen {
+export function chosenBy(registry: Registry, patterns: readonly string[], nameOf = (_noun: string, id: string) => id): Chosen {
   if (patterns.length === 0) return () => true;
   const tests = patterns.map((pattern) => {
     const cut = pattern.indexOf("/");
@@ -202,5 +203,8 @@ export function chosenBy(registry: Registry, patterns: readonly string[]): Chose
     const expression = new RegExp(`^${literals.join("[^]*")}$`);
     return { noun, expression };
   });
-  return (noun, id) => tests.some((test) => (test.noun === "*" || test.noun === noun) && test.expression.test(id));
+  return (noun, id) =>
+    tests
+      .filter((test) => test.noun === "*" || test.noun === noun)
+      .some(({ expression }) => expression.test(id) || expression.test(nameOf(noun, id)));
 }

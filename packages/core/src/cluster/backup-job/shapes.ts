@@ -147,7 +147,10 @@ export const BackupAnswer = named(
 
 /** One changed field. `from` or `to` is left out where the field does not exist. */
 const Field = Schema.Struct({ field: Text, from: Schema.optionalKey(Schema.Unknown), to: Schema.optionalKey(Schema.Unknown) });
-const ChangedThing = Schema.Struct({ noun: Text, id: Text, kind: Kind, fields: Schema.Array(Field) });
+/** `name` is there where people know the thing by another word than its id. */
+const thing = { noun: Text, id: Text, name: Schema.optionalKey(Text) };
+const KeptThings = Schema.Array(Schema.Struct({ ...thing, why: Text }));
+const ChangedThing = Schema.Struct({ ...thing, kind: Kind, fields: Schema.Array(Field) });
 export type ChangedBackupThing = typeof ChangedThing.Type;
 
 const plan = {
@@ -160,7 +163,7 @@ const plan = {
   removed: Count,
   unchanged: Count,
   /** What stays as it is though the backup says something else. */
-  kept: Schema.Array(Schema.Struct({ noun: Text, id: Text, why: Text })),
+  kept: KeptThings,
   things: Schema.Array(privateField("changedThing", ChangedThing)),
   /** There are more things than are shown. */
   truncated: Schema.Boolean,
@@ -218,7 +221,7 @@ export const RestoreAnswer = named(
     /** A restore with this as its `--at-index` undoes this one. */
     before: Count,
     things: Count,
-    kept: Schema.Array(Schema.Struct({ noun: Text, id: Text, why: Text })),
+    kept: KeptThings,
     source: Source,
   }),
 );

@@ -37,6 +37,7 @@ import { volumeMigrations } from "../volume/state.ts";
 import { chooseNode, describeLot, hasUnheardNode, type DiskLot } from "./choose.ts";
 import { findRequest } from "./request.ts";
 import { VolumeMigrationNodeLeft } from "../volume/events.ts";
+import { describeJobInTheWay } from "../../storage/job/in-the-way.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -104,7 +105,7 @@ function findOtherWork(world: World, { first, disks }: DiskSet, ownOperation: st
   const isAlive = isResponding(world, first.row.node ?? "");
   for (const { id } of disks.flatMap((disk) => listContents(world, disk.id))) {
     const job = world.by(volumeJobs, "volume", id).find(({ row }) => row.order !== null && !isOnlyReading(row.task.kind));
-    if (job !== undefined) return `the ${job.row.task.kind} ${job.id} comes first`;
+    if (job !== undefined) return describeJobInTheWay(world, job);
     if (!isAlive) continue;
     const migration = world
       .by(volumeMigrations, "volume", id)

@@ -38,6 +38,7 @@ import { operations } from "../../maintenance/operation/state.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { describeProgress } from "./progress.ts";
 import { windowFault } from "./tenants.ts";
+import { describeJobInTheWay } from "../../storage/job/in-the-way.ts";
 
 export const MigrationSpec = Schema.Struct({
   placement: text(128),
@@ -83,7 +84,7 @@ export function busyVolume(world: World, { placement }: MigrationSpec): string |
     world.by(volumeJobs, "volume", id),
   );
   const job = jobs.find(({ row }) => row.order !== null);
-  return job === undefined ? null : `the ${job.row.task.kind} ${job.id} comes first`;
+  return job === undefined ? null : describeJobInTheWay(world, job);
 }
 
 /** Makes a step's `observe` of a function that reads the migration's row. */

@@ -25,6 +25,7 @@ import {
   type Verdict,
 } from "../../maintenance/operation/kind.ts";
 import { planMove } from "./plan.ts";
+import { describeJobInTheWay } from "../../storage/job/in-the-way.ts";
 
 export const MoveSpec = Schema.Struct({
   request: MoveRequest,
@@ -46,7 +47,7 @@ export function whyWait(world: World, spec: MoveSpec): string | null {
   const protection = whyProtected(world, spec.from) ?? whyProtected(world, spec.request.to ?? spec.from);
   if (protection !== null) return protection;
   const job = spec.volumes.flatMap((id) => world.by(volumeJobs, "volume", id)).find(({ row }) => row.order !== null);
-  if (job !== undefined) return `the ${job.row.task.kind} ${job.id} comes first`;
+  if (job !== undefined) return describeJobInTheWay(world, job);
   const earlier = spec.volumes.flatMap((id) => world.by(volumeMigrations, "volume", id));
   const { row } = earlier.find((each) => isAwaited(world, each.row, spareRole(each.row))) ?? {};
   return row === undefined ? null : `${row[spareRole(row)].node} deletes an earlier copy`;

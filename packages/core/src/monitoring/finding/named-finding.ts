@@ -1,7 +1,7 @@
 /** A condition's finding with its defaults, and the name of its subject. */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { nameOfVolume, typableName } from "../../workloads/names/resolve.ts";
+import { nameManyVolumes, nameOfVolume, typableName } from "../../workloads/names/resolve.ts";
 import { nounsByKind } from "../../workloads/names/words.ts";
 
 /** Asks a condition, and completes its finding. */
@@ -25,4 +25,10 @@ export function checkCondition(
 export function subjectName(world: World, noun: string, subject: string): string {
   if (nounsByKind.volume.includes(noun)) return nameOfVolume(world, subject);
   return nounsByKind.workload.includes(noun) ? typableName(world, subject, "workload") : subject;
+}
+
+/** {@link subjectName} for many things of a world that does not change. */
+export function nameManySubjects(world: World): (noun: string, subject: string) => string {
+  const nameOf = nameManyVolumes(world);
+  return (noun, subject) => (nounsByKind.volume.includes(noun) ? nameOf(subject) : subjectName(world, noun, subject));
 }

@@ -70,6 +70,8 @@ export const BriefEntry = named(
     cause: Text,
     events: Schema.Array(privateField("event", Schema.Unknown)),
     omitted: Count,
+    /** By the id of an event: the name of its volume or workload, where that differs. */
+    names: Schema.optionalKey(Schema.Record(Text, Text)),
   }),
 );
 export type BriefEntry = typeof BriefEntry.Type;

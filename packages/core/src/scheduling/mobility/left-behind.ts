@@ -5,6 +5,7 @@
 import type { World } from "../../kernel/world.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
 import type { KeptData } from "../../workloads/workload/shapes.ts";
+import { volumeNameField } from "../../workloads/names/resolve.ts";
 
 export const listLeftBehind = (world: World, volumes: readonly { readonly id: string }[]): readonly KeptData[] =>
   volumes.flatMap(({ id }) =>
@@ -14,6 +15,9 @@ export const listLeftBehind = (world: World, volumes: readonly { readonly id: st
   );
 
 export function showLeftBehind(world: World, volumes: readonly { readonly id: string }[]): { leftBehind?: readonly KeptData[] } {
-  const leftBehind = listLeftBehind(world, volumes);
+  const leftBehind = listLeftBehind(world, volumes).map((kept) => {
+    const { fullName } = volumeNameField(world, kept.volume);
+    return fullName === undefined ? kept : { ...kept, volumeName: fullName };
+  });
   return leftBehind.length === 0 ? {} : { leftBehind };
 }

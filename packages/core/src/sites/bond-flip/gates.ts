@@ -12,6 +12,7 @@ import { isUnknown } from "../facts/protocol.ts";
 import { nodeFacts, resourcesOf } from "../facts/state.ts";
 import { bondFault, replicationFault } from "./protocol.ts";
 import type { FlipSpec } from "./spec.ts";
+import { describeJobInTheWay } from "../../storage/job/in-the-way.ts";
 
 /** `isUnknown`: the facts are not fresh. That closes the gate too, but may end by itself. */
 export interface Obstacle {
@@ -46,7 +47,7 @@ export function findOtherWork(world: World, { ends }: FlipSpec): string | null {
   if (sharing !== undefined) return `operation ${sharing.row.operation} is under way on ${sharing.row.node}`;
   for (const node of nodes) {
     const [job] = world.by(volumeJobs, "view", node);
-    if (job !== undefined) return `the ${job.row.task.kind} ${job.id} comes first`;
+    if (job !== undefined) return describeJobInTheWay(world, job);
     const arrival = [...world.by(migrations, "view", node), ...world.by(volumeMigrations, "view", node)].find(
       ({ id }) => world.get(operations, id)?.row.ended === null,
     );

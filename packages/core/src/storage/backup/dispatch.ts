@@ -73,6 +73,7 @@ import { isVolumeLost } from "../volume/loss.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { endWatch } from "../../workloads/placement/volume-watch.ts";
+import { describeJobInTheWay } from "../job/in-the-way.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -98,7 +99,7 @@ function followEarlierRestore(world: World, job: VolumeJob, others: readonly Vol
   const isNeighbour = (id: string): boolean => isLocal(id) && (parentOf(id) === parentOf(volume) || group.has(id));
   const first = isLocal(volume) ? others.find(({ id, row }) => id < job.id && isNeighbour(row.volume)) : undefined;
   if (first === undefined) return auction;
-  return first.row.node === null ? { waits: `the ${first.row.task.kind} ${first.id} comes first` } : { among: [first.row.node] };
+  return first.row.node === null ? { waits: describeJobInTheWay(world, first) } : { among: [first.row.node] };
 }
 
 function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
@@ -107,7 +108,7 @@ function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
     .flatMap((stem) => firstInLine(world, stem, job.row.task) ?? [])
     .find((other) => other.id !== job.id && !areInStep(other, job));
   const before = first ?? findJobBefore(world, job);
-  if (before !== undefined) return { waits: `the ${before.row.task.kind} ${before.id} comes first` };
+  if (before !== undefined) return { waits: describeJobInTheWay(world, before) };
   const member = findRekeyingMember(world, volume, job.row.rekeys, job.row.requested.index);
   if (member !== undefined) return { node: member };
   const own = dispatchFor(world, job, volume);

@@ -39,6 +39,7 @@ import { unbound, volumes, type Volume } from "./state.ts";
 import { canBeErased } from "./loss.ts";
 import { DiskAllocator, requestOfVolumes } from "../cloud-disk/allocate.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { describeJobInTheWay } from "../job/in-the-way.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -214,7 +215,7 @@ function planGrowth(world: World, volume: Volume): VolumeStep | null {
 /** A job that a node has been given comes first. Of the queued jobs, only one that writes the volume does, through `operationObstacle`. */
 function runningJobObstacle(world: World, id: string): string | null {
   const job = world.by(volumeJobs, "volume", id).find(({ row }) => row.order !== null);
-  return job === undefined ? null : `the ${job.row.task.kind} ${job.id} comes first`;
+  return job === undefined ? null : describeJobInTheWay(world, job);
 }
 
 /**

@@ -13,6 +13,7 @@ import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { fingerprintOf, followsOffers, type SecretRow, sealedAt, secrets } from "./state.ts";
 import { isSealedSecret } from "../spec/sealed-values.ts";
 import { nameOfVolume } from "../names/resolve.ts";
+import { restoreOnlyCommand } from "../../kernel/restore-command.ts";
 
 /** `followsProject`, of level 9: a deployment has set the value, so the next one may change it. Otherwise it counts as set by hand. */
 const Desired = Schema.Struct({ sealed: Schema.NullOr(Sealed), followsProject: Schema.optionalKey(Schema.Literal(true)) });
@@ -35,7 +36,7 @@ export const secretBackup: BackupCodec<SecretRow> = {
   // with `--only` wants the earlier value all the same.
   explainKept(world, id, isChosen, goals) {
     if (sealedAt(world, id) === undefined) return null;
-    const remedy = `to restore it all the same: aether backup restore COMMIT --only secret/${id}`;
+    const remedy = `to restore it all the same: ${restoreOnlyCommand(`secret/${id}`)}`;
     const holding = isSetting(id, world.get(secrets, id)?.row) ? [] : listHoldingVolumes(world, id);
     const volume = holding.find((each) => isChosen(volumes.name, each));
     if (volume !== undefined) return `it belongs to the data in ${nameOfVolume(world, volume)}; ${remedy}`;

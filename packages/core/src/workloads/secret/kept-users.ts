@@ -14,6 +14,7 @@ import { referencesIn } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { usersOf } from "./grants.ts";
 import { sealedAt } from "./state.ts";
+import { restoreOnlyCommand } from "../../kernel/restore-command.ts";
 
 type Stays = (noun: string, id: string) => boolean;
 
@@ -35,7 +36,7 @@ export function explainKeptUser(
     ? ["the cluster file"]
     : usersOf(grants, filterWorld(world, stays), path);
   if (user === undefined) return null;
-  const command = isRemoved ? `aether secret remove ${path} --force` : `aether backup restore COMMIT --only secret/${path}`;
+  const command = isRemoved ? `aether secret remove ${path} --force` : restoreOnlyCommand(`secret/${path}`);
   return `it is used by ${user}, which the restore does not change; to ${isRemoved ? "remove" : "restore"} it all the same: ${command}`;
 }
 

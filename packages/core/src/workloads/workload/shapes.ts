@@ -12,7 +12,7 @@ import { ListedFindings } from "../../kernel/finding-shapes.ts";
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
 
-const KeptData = Schema.Struct({ volume: Text, snapshot: Text, keptUntil: Count });
+const KeptData = Schema.Struct({ volume: Text, volumeName: Schema.optionalKey(Text), snapshot: Text, keptUntil: Count });
 export type KeptData = typeof KeptData.Type;
 
 /** `leftBehind`: the data that restores have kept, and that a migration would not take along. It is absent if there is none. */

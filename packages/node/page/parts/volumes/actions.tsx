@@ -211,7 +211,8 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
             }[mode]
           }
           {leftBehind.map(
-            ({ volume, snapshot }) => ` The restore of ${volume} cannot be undone afterwards: ${snapshot} stays behind.`,
+            ({ volume, volumeName = volume, snapshot }) =>
+              ` The restore of ${volumeName} cannot be undone afterwards: ${snapshot} stays behind.`,
           )}
         </p>
       )}

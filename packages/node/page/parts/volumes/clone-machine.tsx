@@ -47,7 +47,10 @@ async function cloneNow(instance: string, workload: string, { report }: Running)
       const job = await call<JobShown>(apiPaths.volumeBackups.job(answer.job));
       if (job.state === "succeeded") return;
       if (job.endedAt !== null)
-        throw failure(job.outcome.fault ?? "the job was cancelled", `see: aether volume job list ${job.volume}`);
+        throw failure(
+          job.outcome.fault ?? "the job was cancelled",
+          `see: aether volume job list ${job.volumeName ?? job.volume}`,
+        );
       report({ text: `${text} ${activityText(job)}` });
     }
   }

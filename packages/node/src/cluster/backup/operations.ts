@@ -17,6 +17,8 @@ import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gat
 import { checkAudit } from "./audit-check.ts";
 import type { Behind } from "./catch-up.ts";
 import { backupFault } from "./fault.ts";
+import { chosenBy, type Chosen } from "@aether/core/internal/cluster/backup-format/plan";
+import { nameManySubjects } from "@aether/core/internal/monitoring/finding/named-finding";
 import { differencesToState, orderInTurns, planSummary, digestInTurns, planOfChanges } from "./plan-answer.ts";
 import { pushFault } from "./pusher.ts";
 import type { BackupService } from "./service.ts";
@@ -184,20 +186,29 @@ export async function diffBackup(
   if (typeof at !== "number") return at;
   const patterns = only.split(",").filter((pattern) => pattern !== "");
   return reading(d, async (reader) => {
+    const chosen = chosenBy(d.registry, patterns, nameManySubjects(d.store.world));
     const from = await commitNamed(d, reader, name);
     const target = to === "now" ? null : await commitNamed(d, reader, to);
-    if (target === null) return toNow(d, reader, from, patterns, limit);
-    const plan = await planOfChanges(d.registry, reader.changes(from, target), patterns);
-    return { index: d.store.applied, ...planSummary(plan, { from, to: target, limit }), digest: await digestInTurns(plan) };
+    if (target === null) return toNow(d, reader, from, chosen, limit);
+    const plan = await planOfChanges(d.registry, reader.changes(from, target), chosen);
+    return {
+      index: d.store.applied,
+      ...planSummary(d.store.world, plan, { from, to: target, limit }),
+      digest: await digestInTurns(plan),
+    };
   });
 }
 
 /** The diff from a commit to the current state. The state is frozen, so that no entry is seen in part. */
-async function toNow(d: BackupDeps, reader: BackupReader, from: string, patterns: readonly string[], limit: number) {
+async function toNow(d: BackupDeps, reader: BackupReader, from: string, chosen: Chosen, limit: number) {
   const state = await d.store.freeze();
   try {
-    const plan = await differencesToState(d.registry, state, reader.things(from), patterns);
-    return { index: state.index, ...planSummary(plan, { from, to: "now", limit }), digest: await digestInTurns(plan) };
+    const plan = await differencesToState(d.registry, state, reader.things(from), chosen);
+    return {
+      index: state.index,
+      ...planSummary(d.store.world, plan, { from, to: "now", limit }),
+      digest: await digestInTurns(plan),
+    };
   } finally {
     await state.close();
   }

@@ -6,12 +6,16 @@
  */
 import { createHash } from "node:crypto";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
-import { diffFields, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/internal/cluster/backup-format/plan";
+import { diffFields, type Chosen, type KeptThing, type PlannedThing } from "@aether/core/internal/cluster/backup-format/plan";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { jsonEqual } from "@aether/core/internal/kernel/json";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { byText, sortSteps } from "@aether/core/internal/kernel/sort-steps";
+import { withRestoreSource } from "@aether/core/internal/kernel/restore-command";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
+import { nameManySubjects } from "@aether/core/internal/monitoring/finding/named-finding";
 import type { ThingChange } from "@aether/store/internal/backup/types";
 import { readTurns } from "@aether/store/internal/turns";
 import type { FrozenState } from "@aether/store/internal/types";
@@ -28,9 +32,8 @@ export async function differencesToState(
   registry: Registry,
   state: Pick<FrozenState, "rows">,
   before: AsyncIterable<WantedThing>,
-  patterns: readonly string[],
+  chosen: Chosen,
 ): Promise<ShownPlan> {
-  const chosen = chosenBy(registry, patterns);
   const was = new Map<string, WantedThing>();
   for await (const thing of before) if (chosen(thing.noun, thing.id)) was.set(`${thing.noun}/${thing.id}`, thing);
   const things: ShownPlan["things"][number][] = [];
@@ -57,12 +60,7 @@ export async function differencesToState(
 }
 
 /** The differences between two commits. Things that are the same in both are not read, so `unchanged` is 0. */
-export async function planOfChanges(
-  registry: Registry,
-  changes: AsyncIterable<ThingChange>,
-  patterns: readonly string[],
-): Promise<ShownPlan> {
-  const chosen = chosenBy(registry, patterns);
+export async function planOfChanges(registry: Registry, changes: AsyncIterable<ThingChange>, chosen: Chosen): Promise<ShownPlan> {
   const things: ShownPlan["things"][number][] = [];
   for await (const { noun, id, kind, from, to } of changes)
     if (chosen(noun, id)) things.push({ noun, id, kind, fields: diffFields(from, to, "") });
@@ -86,9 +84,11 @@ export const orderInTurns = <T extends Named>(registry: Registry, things: readon
   readTurns.run(sortSteps<T>(things, planOrder(registry)));
 
 export function planSummary(
+  world: World,
   plan: ShownPlan,
   { from, to, limit }: { readonly from: string; readonly to: string; readonly limit: number },
 ): Omit<typeof shapes.BackupPlan.Type, "index" | "digest"> {
+  const identify = identifyThings(world);
   const count = (kind: string): number => plan.things.filter((thing) => thing.kind === kind).length;
   return {
     from,
@@ -98,8 +98,23 @@ export function planSummary(
     removed: count("removed"),
     unchanged: plan.unchanged,
     kept: plan.kept,
-    things: plan.things.slice(0, limit).map(({ noun, id, kind, fields }) => ({ noun, id, kind, fields: fields.map(shown) })),
+    things: plan.things
+      .slice(0, limit)
+      .map(({ noun, id, kind, fields }) => ({ ...identify(noun, id), kind, fields: fields.map(shown) })),
     truncated: plan.things.length > limit,
+  };
+}
+
+export function showKept(world: World, { kept }: ShownPlan, source: RestoreSource): (typeof shapes.BackupPlan.Type)["kept"] {
+  const identify = identifyThings(world);
+  return kept.map(({ noun, id, why }) => ({ ...identify(noun, id), why: withRestoreSource(why, source) }));
+}
+
+function identifyThings(world: World) {
+  const nameOf = nameManySubjects(world);
+  return (noun: string, id: string) => {
+    const name = nameOf(noun, id);
+    return { noun, id, ...(name !== id && { name }) };
   };
 }
 

@@ -26,7 +26,8 @@ import { readPoint, type Asked } from "../gateway/operations.ts";
 import { clientOf } from "../gateway/stream-session.ts";
 import type { Found } from "./last-replay.ts";
 import { commitNamed, reading, upToDate, type BackupDeps } from "./operations.ts";
-import { planSummary } from "./plan-answer.ts";
+import { nameManySubjects } from "@aether/core/internal/monitoring/finding/named-finding";
+import { planSummary, showKept } from "./plan-answer.ts";
 import { RestoreRunner, type CheckedPlan, type Submit } from "./restore-runner.ts";
 import { namesField } from "@aether/core/internal/workloads/names/resolve";
 
@@ -49,10 +50,11 @@ export async function planRestoration(d: BackupDeps, asked: Asking): Promise<typ
   const { plan, source } = planned;
   if (plan.refused !== null) return plan.refused;
   const from = source.commit ?? `index ${source.index}`;
-  const shown = planSummary(plan, { from: "now", to: from, limit: asked.limit ?? thingsLimitDefault });
+  const shown = planSummary(d.store.world, plan, { from: "now", to: from, limit: asked.limit ?? thingsLimitDefault });
   return {
     index: d.store.applied,
     ...shown,
+    kept: showKept(d.store.world, plan, source),
     ...(await estimateImpact(d, planned)),
     digest: await runnerOf(d).digest(plan),
     source: shownSource(source),
@@ -128,7 +130,14 @@ async function restoreOnce(
   if ("rejected" in done) return done;
   const index = done.index ?? d.store.applied;
   const before = done.index === null ? index : index - 1;
-  return { restore: done.restore, index, before, things: done.things, kept: plan.kept, source: shownSource(source) };
+  return {
+    restore: done.restore,
+    index,
+    before,
+    things: done.things,
+    kept: showKept(d.store.world, plan, source),
+    source: shownSource(source),
+  };
 }
 
 const runnerOf = ({ registry }: BackupDeps, overrides = false, consent: Consent = {}): RestoreRunner =>
@@ -139,7 +148,7 @@ async function computePlan(d: BackupDeps, asked: Asking, more: boolean): Promise
   const at = await readPoint(d, "linearizable");
   if (typeof at !== "number") return at;
   return reading(d, async (reader) => {
-    const chosen = chosenBy(d.registry, asked.only ?? []);
+    const chosen = chosenBy(d.registry, asked.only ?? [], nameManySubjects(d.store.world));
     const found = await find(d, reader, asked);
     if ("rejected" in found) return found;
     if (more && found.source.commit === null) d.backups.moments.keep(found);

@@ -63,7 +63,7 @@ await work.relieveDiskPressure();
 await reaches("scratch.0.aa", "failed");
 await awaitsRoom("hoard.0.aa");
 assert.deepEqual(phases(), ["running", "running", "failed", "restarting"]);
-assert.match(reportOf("hoard.0.aa")?.message ?? "", /nearly full, and volume hoard\.0\.data has 50 MiB more than its size/);
+assert.match(reportOf("hoard.0.aa")?.message ?? "", /nearly full, and its volume data has 50 MiB more than its size/);
 
 // Its volume is still there, so it waits for room, and then starts by itself.
 rmSync(join(dataDir, "journal"));
@@ -121,7 +121,7 @@ things["volume/modest.0.data"] = limited;
 order(work, { ...things });
 await work.checkDiskUse();
 await reaches("modest.0.bb", "restarting");
-assert.match(reportOf("modest.0.bb")?.message ?? "", /volume modest\.0\.data holds 11 MiB, more than its size of 10 MiB/);
+assert.match(reportOf("modest.0.bb")?.message ?? "", /its volume data holds 11 MiB, more than its size of 10 MiB/);
 things["volume/modest.0.data"] = { ...limited, sizeBytes: 20 * MiB };
 order(work, { ...things });
 await reaches("modest.0.bb", "running");

@@ -165,3 +165,8 @@ it("a chosen option that has gone stays, marked, until another is chosen", () =>
   expect(keepChosen([a, b], kept, "b")).toEqual([a, b]);
   expect(keepChosen([a], kept, "a")).toEqual([a]);
 });
+
+it("an event calls its volume by the name, and links to it by the id", () => {
+  const sentence = describeEvent({ type: "VolumeUsed", id: "db.0.data" }, { names: { "db.0.data": "shop/db.0.data" } });
+  expect(sentence).toMatchObject({ name: "shop/db.0.data", thing: "volume/db.0.data" });
+});

@@ -1,11 +1,28 @@
 import { AgentExpected } from "@aether/core/internal/cluster/agent/events";
 import { registry } from "@aether/core/internal/registry";
+import { blueprintText } from "@aether/core/internal/sources/testing/apply-bench";
+import { serviceVolumeText, StakesBench } from "@aether/core/internal/sources/testing/stakes-bench";
+import { VolumeUsed } from "@aether/core/internal/storage/volume/events";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
-import { searchLog, type SearchQuery } from "./search.ts";
+import { searchLog, type LogSource, type SearchQuery } from "./search.ts";
 import { MemoryLog } from "./testing/memory-log.ts";
 
 const set = (id: string, value: unknown) => ({ type: "SettingChanged", v: 1, id, value, description: "" });
+
+it("an entry brings the names of its volumes along", async () => {
+  const bench = new StakesBench();
+  bench.run({ "shop.toml": blueprintText("shop", serviceVolumeText(), "db") });
+  const entry = { index: 1, at: 0, actor: memberOf("n1"), cause: "", events: [VolumeUsed.of("db.0.data", {}), set("db", 1)] };
+  const store = {
+    world: bench.world,
+    applied: 1,
+    stats: () => ({ first: 1 }),
+    entries: async () => ({ entries: [entry], next: 2 }),
+  };
+  const { entries } = await searchLog(store as unknown as LogSource, registry, {});
+  expect(entries[0]?.names).toEqual({ "db.0.data": "shop/db.0.data" });
+});
 
 describe("a search in the log", () => {
   const log = new MemoryLog();

@@ -7,6 +7,9 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import { hideEntry } from "@aether/core/internal/api/viewer-filter";
 import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";
+import { registry as allNouns } from "@aether/core/internal/registry";
+import type { World } from "@aether/core/internal/kernel/world";
+import { subjectName } from "@aether/core/internal/monitoring/finding/named-finding";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { firstAfter } from "../history/times.ts";
@@ -93,7 +96,10 @@ async function scan(store: LogSource, range: Record<"from" | "before", number>, 
       }
       next = page.next;
     }
-    entries.push(...found.toReversed().slice(0, limit - entries.length));
+    for (const entry of found.toReversed().slice(0, limit - entries.length)) {
+      if (readTurns.due) await readTurns.next();
+      entries.push(withNames(store.world, entry));
+    }
     before = entries.length === limit ? (entries.at(-1)?.index ?? start) : start;
   }
   return { entries, next: before > from() ? before : null };
@@ -117,6 +123,13 @@ function buildFilter(registry: Registry, { q = "", noun = "", actor = "", for: w
     });
     return matching.length === 0 ? null : matching;
   };
+}
+
+function withNames(world: World, entry: BriefEntry): BriefEntry {
+  const names = (entry.events as readonly DomainEvent[])
+    .map(({ type, id }) => [id, subjectName(world, allNouns.nounOf(type)?.name ?? "", id)] as const)
+    .filter(([id, name]) => name !== id);
+  return names.length === 0 ? entry : { ...entry, names: Object.fromEntries(names) };
 }
 
 const folded = (text: string): string => text.normalize().toLowerCase();

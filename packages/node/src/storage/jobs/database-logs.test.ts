@@ -3,6 +3,7 @@ import { registry } from "@aether/core/internal/registry";
 import { VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { jobsOf } from "@aether/core/internal/storage/backup/review";
+import { showJob } from "@aether/core/internal/storage/backup/show";
 import { databaseConditions } from "@aether/core/internal/storage/database/conditions";
 import { databaseController } from "@aether/core/internal/storage/database/decide";
 import { showDatabase } from "@aether/core/internal/storage/database/show";
@@ -254,6 +255,14 @@ describe("a base backup", () => {
     expect((await cluster.request(id, { kind: "list", from: id })).row.state).toBe("running");
     await cluster.request(id, { kind: "restore", from: id, backup: "b359aec7" });
     expect(cluster.openJobs[0]?.row).toMatchObject({ task: { forLog: true }, cancelling: true });
+  });
+
+  it("tells whoever waits for it what it is for", async () => {
+    const cluster = await Cluster.open();
+    await cluster.needBase("new");
+    expect(showJob(cluster.world, await cluster.request(id, { kind: "backup" })).waiting).toBe(
+      "a volume takes one job at a time, and shop/shop.0.data gets an automatic backup from which on its database can return to any second",
+    );
   });
 
   it("is repeated ever more rarely, and its database has the finding", async () => {

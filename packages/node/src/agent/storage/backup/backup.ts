@@ -43,7 +43,7 @@ export async function backUp(job: Job): Promise<void> {
   const driver = await job.driver();
   const restic = await job.restic();
   const notes = await job.notes();
-  if (!(await driver.has(volume))) throw noData(volume);
+  if (!(await driver.has(volume))) throw noData();
   if (job.isResumed) await forgetAttempts(job, restic);
   if (scheduled === true && (await notes.values("began")).includes("empty"))
     await refuseOverEarlier(job, (await job.repositories.list()).all, volume);

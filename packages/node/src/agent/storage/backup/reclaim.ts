@@ -10,8 +10,8 @@ export async function reclaim(job: Job, time: string): Promise<void> {
   const notes = await job.notes();
   // Data that is set aside outlives its volume, so an earlier volume of this id may have left it.
   const notesOfData = asideNotes(await job.place(), time);
-  await refuseForeignData(notesOfData, volume, tenant, tenant !== null);
-  if (owner !== undefined) await refuseOtherApplication(notesOfData, volume, [owner.application, ...owner.formerNames]);
+  await refuseForeignData(notesOfData, tenant, tenant !== null);
+  if (owner !== undefined) await refuseOtherApplication(notesOfData, [owner.application, ...owner.formerNames]);
 
   job.reportProgress({ step: "copying the data that was set aside" });
   const source = await driver.openAside?.(volume, time, job.withRoom);

@@ -27,7 +27,7 @@ interface Item {
 export async function restorePaths(job: Job, from: string, backup: string, written: readonly string[]): Promise<void> {
   const { volume, sizeBytes } = job.order;
   const driver = await job.driver();
-  if (!(await driver.has(volume))) throw noData(volume);
+  if (!(await driver.has(volume))) throw noData();
   const source = await findBackup(job, from, backup);
   const restic = await job.restic();
   const items = await findItems(job, restic, source, written);

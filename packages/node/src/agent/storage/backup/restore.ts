@@ -29,7 +29,7 @@ export async function restore(job: Job, from: string, backup: string, target?: R
   const driver = await job.driver();
   const notes = await job.notes();
   // Refuse another tenant's leftover data here: if the swap failed, the volume would start with it.
-  if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, isStandalone(volume));
+  if (await driver.has(volume)) await refuseForeignData(notes, tenant, isStandalone(volume));
   const replay = target && (await (await import("../database/log/replay-plan.ts")).planReplay(job, from, backup, target));
   const source = replay?.base.backup ?? (await findSource(job, from, backup));
   const database = machine ? undefined : databaseOf(source);

@@ -110,7 +110,7 @@ async function copyAtOnce(job: Job, data: string): Promise<Consistency> {
 export async function rollBack(job: Job, name: string): Promise<void> {
   const driver = await job.driver();
   const { volume } = job.order;
-  if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(volume, name);
+  if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(name);
   await refuseRollBackWithoutRoom(job, [job.order], name);
   await job.awaitSwap();
   if (isPooled(job.order)) {

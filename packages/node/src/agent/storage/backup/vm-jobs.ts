@@ -28,8 +28,7 @@ export async function carryOutVmJob(job: Job): Promise<void> {
   const name = "name" in task ? (task.name ?? "") : "";
   if (task.kind === "snapshot") return snapshotMachine(job, disks, name).then(() => prepareTemplate(job, disks, name));
   if (task.kind === "remove-snapshot") return deleteSnapshots(job, disks, name);
-  for (const disk of disks)
-    if (!(await hasSnapshot(await job.on(disk).driver(), disk.volume, name))) throw noSnapshot(disk.volume, name);
+  for (const disk of disks) if (!(await hasSnapshot(await job.on(disk).driver(), disk.volume, name))) throw noSnapshot(name);
   job.reportProgress({ step: "copying the snapshot" });
   return task.kind === "clone" ? cloneDisks(job, disks, name) : revertMachine(job, disks, name);
 }

@@ -153,13 +153,13 @@ export class DrbdDriver implements DiskDriver {
     const promoteIfAlone = async (): Promise<boolean> => {
       const { drbd, holders } = this.followers.orderOf(id) ?? {};
       if (drbd !== undefined) return false;
-      if (!isPrimaryOn(holders, this.#node)) throw new Error(`the volume ${id} is on ${holders?.primary} now`);
+      if (!isPrimaryOn(holders, this.#node)) throw new Error(`the volume is on ${holders?.primary} now`);
       return device.promoteOnlyCopy(wanted).then(() => true);
     };
     const isPromoted = async (): Promise<boolean> => (await follower.exclusively(promoteIfAlone)) || follower.isOpen;
     if (await waitUntil(isPromoted, promotionMsMax, { everyMs: 250 })) return device;
     const why = follower.report?.fault ?? "it waits for its other copy, or for the members to let it go on alone";
-    throw new Error(`the volume ${id} is not promoted here: ${why}`);
+    throw new Error(`the volume is not promoted here: ${why}`);
   }
 
   #onEvent(event: DrbdEvent | null): void {

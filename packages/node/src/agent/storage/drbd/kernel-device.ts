@@ -140,8 +140,8 @@ export class KernelDevice implements Device {
     const { lvm } = this.#ports;
     const id = this.#id;
     const found = await lvm.describe(dataOf(id));
-    if (found === undefined && wanted === undefined) throw noData(id);
-    if (found !== undefined && wanted !== undefined) checkType(id, found.type, wanted.type);
+    if (found === undefined && wanted === undefined) throw noData();
+    if (found !== undefined && wanted !== undefined) checkType(found.type, wanted.type);
     const isTooSmall = (found?.bytes ?? 0) < wholeMiB(wanted?.sizeBytes ?? 0);
     const isSeed = (await this.#notes.values("seed")).length > 0;
     // New metadata would forget that the data is incomplete.
@@ -216,7 +216,7 @@ export class KernelDevice implements Device {
     const type = this.#type ?? "device";
     const device = `/dev/drbd${this.#minor}`;
     const point = this.#mountPoint;
-    if (prefer !== null) checkType(this.#id, type, prefer);
+    if (prefer !== null) checkType(type, prefer);
     if (type === "device") return { type, path: device };
     await mkdir(point, { recursive: true });
     if (!(await isMounted(point))) await runTool("mount", ["-t", "ext4", "-w", "-o", "nodev,nosuid", device, point], slow);
@@ -262,12 +262,10 @@ export class KernelDevice implements Device {
     const id = this.#id;
     this.#refuseIfPromoted();
     if (await this.#isForeign(trial))
-      throw new Error(
-        `it has other data of the volume ${id}; if that is not needed, remove the logical volume aether.${dataOf(id)}`,
-      );
+      throw new Error(`it has other data of the volume; if that is not needed, remove the logical volume aether.${dataOf(id)}`);
     if (trial !== undefined) await this.#notes.set("trial", String(trial));
     await this.#notes.set("seed", null);
-    if (!(await lvm.has(dataOf(id)))) await refuseOverfill(lvm, sizeBytes, `a copy of ${id}`);
+    if (!(await lvm.has(dataOf(id)))) await refuseOverfill(lvm, sizeBytes, "a copy of the volume");
     await this.#down();
     await lvm.provide(dataOf(id), sizeBytes, type);
     await this.#makeMetadata();
@@ -315,7 +313,7 @@ export class KernelDevice implements Device {
       await drbdsetup(newMinor).catch(tolerateIf(async () => (await this.read()) !== null));
     }
     await runTool("drbdmeta", lines.metadataLine(resource, metadata, "apply-al")).catch((error: unknown) => {
-      const what = `DRBD ${this.#ports.host.version} cannot read the metadata of ${id}`;
+      const what = `DRBD ${this.#ports.host.version} cannot read the volume's metadata`;
       throw new Error(`${what}; if another version made it, load that module (${errorText(error)})`, { cause: error });
     });
     await drbdsetup(lines.attachLine(resource, data, metadata));

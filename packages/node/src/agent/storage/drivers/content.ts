@@ -105,9 +105,10 @@ export function checkedName(name: string): string {
   throw new Error(`${JSON.stringify(name)} cannot name a snapshot; use 1 to 63 letters, digits, dots and hyphens`);
 }
 
-export const noSnapshot = (id: string, name: string): Error => new Error(`the volume ${id} has no snapshot ${name}`);
-export const noAside = (id: string, time: string): Error => new Error(`the data of ${id} that was set aside at ${time} is gone`);
-export const noData = (id: string): Error => new Error(`the data of volume ${id} is missing`);
+// A driver knows a volume only by its id, which people do not. The job, instance or finding that shows a fault names the volume.
+export const noSnapshot = (name: string): Error => new Error(`the volume has no snapshot ${name}`);
+export const noAside = (time: string): Error => new Error(`the data that was set aside at ${time} is gone`);
+export const noData = (): Error => new Error("the volume's data is missing");
 
 export async function hasSnapshot(content: VolumeContent, id: string, name: string): Promise<boolean> {
   checkedName(name);

@@ -90,22 +90,22 @@ export class DataNotes {
  * Refuses existing data that belongs to another tenant. A node that left or was fenced cannot delete its volumes, and their ids become free for
  * any tenant. `needsNote`: data without a note is refused too. The message does not name the other tenant, because this one reads it.
  */
-export async function refuseForeignData(notes: DataNotes, id: string, tenant: string | null, needsNote: boolean): Promise<void> {
+export async function refuseForeignData(notes: DataNotes, tenant: string | null, needsNote: boolean): Promise<void> {
   const owners = await notes.values("tenant");
   const own = tenant ?? "";
   if (owners.includes(own) || (owners.length === 0 && !needsNote)) return;
-  throw leftByAnother(id, notes.fileOf("tenant", own));
+  throw leftByAnother(notes.fileOf("tenant", own));
 }
 
 /** The same for another application. `names`: those that the volume's application has and had. Data without a note passes. */
-export async function refuseOtherApplication(notes: DataNotes, id: string, names: readonly string[]): Promise<void> {
+export async function refuseOtherApplication(notes: DataNotes, names: readonly string[]): Promise<void> {
   const owners = await notes.values("application");
   if (owners.length === 0 || owners.some((owner) => names.includes(owner))) return;
-  throw leftByAnother(id, notes.fileOf("application", names[0] ?? ""));
+  throw leftByAnother(notes.fileOf("application", names[0] ?? ""));
 }
 
-const leftByAnother = (id: string, note: string): Error =>
+const leftByAnother = (note: string): Error =>
   new Error(
-    `an earlier volume ${id} of another owner has left its data; give this one another name, ` +
+    `an earlier volume of another owner has left its data; give this one another name, ` +
       `or have an operator delete that data, or hand it over by making the file ${note}`,
   );

@@ -46,7 +46,7 @@ export abstract class FolderContent implements VolumeContent {
     const snapshot = join(snapshotsFolder(place), checkedName(name));
     await finishRestore(place);
     if (await isFolder(snapshot)) return;
-    if (!(await isFolder(place))) throw noData(id);
+    if (!(await isFolder(place))) throw noData();
     await makeFolder(snapshotsFolder(place));
     await publish(place, snapshot, async (temporary) => {
       await makeFolder(`${temporary}.work`);
@@ -78,13 +78,13 @@ export abstract class FolderContent implements VolumeContent {
     const place = await this.locate(id);
     const path = join(snapshotsFolder(place), checkedName(name), "data");
     await finishRestore(place);
-    if (!(await isFolder(path))) throw noSnapshot(id, name);
+    if (!(await isFolder(path))) throw noSnapshot(name);
     return { type: "folder", path, close: () => Promise.resolve() };
   }
 
   async openAside(id: string, time: string): Promise<OpenSnapshot> {
     const path = asideFolder(await this.locate(id), time);
-    if (!(await isFolder(path))) throw noAside(id, time);
+    if (!(await isFolder(path))) throw noAside(time);
     return { type: "folder", path, close: () => Promise.resolve() };
   }
 

@@ -73,7 +73,7 @@ export class LvmDriver implements DiskDriver {
     const name = nameOf(id);
     const found = await this.describe(id);
     const type = found?.type ?? prefer;
-    checkType(id, type, prefer);
+    checkType(type, prefer);
     await this.#makeOrGrow(id, found, wholeMiB(sizeBytes), type);
     const disk = await this.#open(name, type);
     // Resizing at every attach also covers a logical volume that grew in an earlier call which was cut short.
@@ -93,7 +93,7 @@ export class LvmDriver implements DiskDriver {
 
   async attachReader(id: string): Promise<Disk> {
     const found = (await this.#volumes()).get(nameOf(id));
-    if (found === undefined) throw noData(id);
+    if (found === undefined) throw noData();
     return this.#open(nameOf(id), found.type);
   }
 
@@ -169,7 +169,7 @@ export class LvmDriver implements DiskDriver {
     const volumes = await this.#finishRestore(id);
     const origin = volumes.get(nameOf(id));
     if (volumes.has(snapshotOf(id, checkedName(name)))) return;
-    if (origin === undefined) throw noData(id);
+    if (origin === undefined) throw noData();
     await this.#activate(nameOf(id));
     await this.#snapshot(nameOf(id), snapshotOf(id, name), origin);
   }
@@ -188,7 +188,7 @@ export class LvmDriver implements DiskDriver {
   async openAside(id: string, time: string): Promise<OpenSnapshot> {
     const name = asideOf(id, time);
     const found = (await this.#volumes()).get(name);
-    if (found === undefined) throw noAside(id, time);
+    if (found === undefined) throw noAside(time);
     return { ...(await this.#open(name, found.type, "ro")), close: () => this.#unmount(name) };
   }
 
@@ -229,7 +229,7 @@ export class LvmDriver implements DiskDriver {
 
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const found = (await this.#volumes()).get(nameOf(id));
-    if (found !== undefined && found.type !== type) throw new Error(`the volume ${id} is no ${type}`);
+    if (found !== undefined && found.type !== type) throw new Error(`the volume is no ${type}`);
     await this.#restore(id, Math.max(wholeMiB(sizeBytes), found?.bytes ?? 0), type, async (temporary) =>
       fill(await this.#open(temporary, type)),
     );
@@ -329,12 +329,10 @@ export class LvmDriver implements DiskDriver {
 
   async #find(id: string, name: string): Promise<readonly [string, LogicalVolume]> {
     const found = (await this.#volumes()).get(snapshotOf(id, checkedName(name)));
-    if (found === undefined) throw noSnapshot(id, name);
+    if (found === undefined) throw noSnapshot(name);
     if (!this.#pool) await this.#activate(snapshotOf(id, name));
     if (!this.#pool && (await this.#volumes()).get(snapshotOf(id, name))?.isInvalid === true)
-      throw new Error(
-        `the snapshot ${name} of ${id} has overflowed, and its content is lost; remove it, and use another or a backup`,
-      );
+      throw new Error(`the snapshot ${name} has overflowed, and its content is lost; remove it, and use another or a backup`);
     return [snapshotOf(id, name), found];
   }
 

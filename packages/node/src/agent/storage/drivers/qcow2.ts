@@ -84,7 +84,7 @@ export class Qcow2Driver implements DiskDriver {
   async takeSnapshot(id: string, name: string): Promise<void> {
     const folder = await this.#folderOf(id);
     await finishRestore(folder);
-    if (!(await isFile(imageIn(folder)))) throw noData(id);
+    if (!(await isFile(imageIn(folder)))) throw noData();
     if (!(await hasSnapshot(this, id, name))) await changeSnapshot(folder, "-c", "blockdev-snapshot-internal-sync", name);
   }
 
@@ -100,7 +100,7 @@ export class Qcow2Driver implements DiskDriver {
   async openSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<OpenSnapshot> {
     const folder = await this.#folderOf(id);
     const path = readingIn(await this.#folderOf(id), checkedName(name));
-    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(name);
     await makeFolder(path);
     await hold((over) => extract(folder, name, join(path, "disk.raw"), over));
     // qemu-img pads it to the size that the image has now.
@@ -111,7 +111,7 @@ export class Qcow2Driver implements DiskDriver {
 
   async openAside(id: string, time: string, hold: Hold): Promise<OpenSnapshot> {
     const folder = asideFolder(await this.#folderOf(id), time);
-    if (!(await isFolder(folder))) throw noAside(id, time);
+    if (!(await isFolder(folder))) throw noAside(time);
     const path = readingIn(folder, "aside");
     await makeFolder(path);
     await hold((over) => exportImage(folder, join(path, "disk.raw"), over)).catch(async (error: unknown) => {
@@ -132,7 +132,7 @@ export class Qcow2Driver implements DiskDriver {
   async prepareBase(id: string, name: string, hold: Hold): Promise<void> {
     const folder = await this.#folderOf(id);
     const base = baseIn(folder, name);
-    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(name);
     if (await isFile(base)) return;
     try {
       await hold((over) => extract(folder, name, `${base}.new`, over, "qcow2"));
@@ -156,7 +156,7 @@ export class Qcow2Driver implements DiskDriver {
 
   /** `qemu-img snapshot -a` is not atomic, so the snapshot is restored like a backup. */
   async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
-    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(name);
     const folder = await this.#folderOf(id);
     await this.replace(id, 0, "folder", ({ path }) => hold((over) => extract(folder, name, join(path, "disk.raw"), over)));
   }

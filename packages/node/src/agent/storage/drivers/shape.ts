@@ -8,9 +8,9 @@ const MiB = 2 ** 20;
 export const wholeMiB = (bytes: number): number => Math.max(8, Math.ceil(bytes / MiB)) * MiB;
 
 /** A volume keeps the type that it was made with. Only a machine can use both. */
-export function checkType(id: string, type: Disk["type"], prefer: Disk["type"]): void {
+export function checkType(type: Disk["type"], prefer: Disk["type"]): void {
   if (type === "device" && prefer === "folder")
-    throw new Error(`the volume ${id} is a virtual machine's disk and cannot be a folder; give the new volume another name`);
+    throw new Error("the volume is a virtual machine's disk and cannot be a folder; give the new volume another name");
 }
 
 /** `sparse` skips zeros, for a device that reads as zeros. */

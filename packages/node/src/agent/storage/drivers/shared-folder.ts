@@ -55,7 +55,9 @@ export class LocatedDriver extends SharedDriver {
       const root = await this.placeOf("");
       const [blocks = 0, blockBytes = 0] = (await runTool("stat", ["-f", "-c", "%a %S", "--", root])).split(" ").map(Number);
       if (blocks * blockBytes < sizeBytes)
-        throw new Error(`${root} has ${Math.floor((blocks * blockBytes) / 2 ** 20)} MiB free, which is too little for ${id}`);
+        throw new Error(
+          `${root} has ${Math.floor((blocks * blockBytes) / 2 ** 20)} MiB free, which is too little for the volume`,
+        );
       await makeFolder(await this.placeOf(id));
       if (prefer === "folder") await turnIntoSubvolume(await this.placeOf(id));
     }

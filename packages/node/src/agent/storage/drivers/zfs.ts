@@ -63,7 +63,7 @@ export class ZfsDriver implements DiskDriver {
     await this.#finishRestore(id);
     const dataset = this.datasetOf(id);
     if (!(await this.#exists(dataset))) await this.#create(dataset, sizeBytes, prefer);
-    checkType(id, await readDiskType(dataset), prefer);
+    checkType(await readDiskType(dataset), prefer);
     await grow(dataset, wholeMiB(sizeBytes));
     return this.#open(dataset);
   }
@@ -126,7 +126,7 @@ export class ZfsDriver implements DiskDriver {
 
   async takeSnapshot(id: string, name: string): Promise<void> {
     await this.#finishRestore(id);
-    if (!(await this.#exists(this.datasetOf(id)))) throw noData(id);
+    if (!(await this.#exists(this.datasetOf(id)))) throw noData();
     if (!(await hasSnapshot(this, id, name))) await zfs("snapshot", `${this.datasetOf(id)}@${name}`);
   }
 
@@ -136,7 +136,7 @@ export class ZfsDriver implements DiskDriver {
 
   /** A clone serves file systems and zvols alike, whatever `snapdir` and `snapdev` say. */
   async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
-    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(name);
     const clone = this.datasetOf(id, `read-${name}`);
     const options = [
       "-o",
@@ -149,7 +149,7 @@ export class ZfsDriver implements DiskDriver {
 
   async openAside(id: string, time: string): Promise<OpenSnapshot> {
     const dataset = this.datasetOf(id, `aside-${time}`);
-    if (!(await this.#exists(dataset))) throw noAside(id, time);
+    if (!(await this.#exists(dataset))) throw noAside(time);
     return { ...(await this.#open(dataset)), close: () => Promise.resolve() };
   }
 
@@ -203,8 +203,7 @@ export class ZfsDriver implements DiskDriver {
     const dataset = this.datasetOf(id);
     const temporary = this.datasetOf(id, "draft");
     await this.#finishRestore(id);
-    if ((await this.#exists(dataset)) && (await readDiskType(dataset)) !== type)
-      throw new Error(`the volume ${id} is no ${type}`);
+    if ((await this.#exists(dataset)) && (await readDiskType(dataset)) !== type) throw new Error(`the volume is no ${type}`);
     await this.destroy(temporary);
     try {
       await this.#create(temporary, sizeBytes, type);

@@ -74,7 +74,7 @@ export class Site {
   }
 
   async content(): Promise<Content> {
-    if (!(await this.#at.disks.has(this.volume.id))) throw noData(this.volume.id);
+    if (!(await this.#at.disks.has(this.volume.id))) throw noData();
     if (this.#conversion.isImage) return readRawFile(await this.#conversion.openRaw());
     return this.#contentOf(await this.#at.disks.attachReader(this.volume.id));
   }
@@ -103,8 +103,8 @@ export class Site {
     const content = await this.content();
     await syncContent(content, signal);
     if ((await this.#read(content, "all", 0, signal)) !== digest)
-      throw new Error(`the checksums of snapshot ${name} of ${id} differ; check both nodes' disks and memory`);
-    await refuseOverfill(this.#at.disks, 1, `the snapshots of ${id}`);
+      throw new Error(`the checksums of snapshot ${name} differ; check both nodes' disks and memory`);
+    await refuseOverfill(this.#at.disks, 1, "the volume's snapshots");
     await this.#conversion.writeImage();
     await this.#at.disks.takeSnapshot(id, name);
   }
@@ -115,7 +115,7 @@ export class Site {
     const { disks } = this.#at;
     const own = new DataNotes(this.#at);
     if (!(await this.has("filling"))) {
-      if (await this.#conversion.hasOwnData()) throw new Error(`the node has other data of the volume ${id}; delete that there`);
+      if (await this.#conversion.hasOwnData()) throw new Error("the node has other data of the volume; delete that there");
       await own.set("tenant", tenant ?? "");
       await own.set("standby-data", null);
       if (this.#storage.location !== undefined && !isShared(this.#storage.driver)) await own.set("node", this.#sources.node);

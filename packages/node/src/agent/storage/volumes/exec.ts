@@ -9,6 +9,7 @@ import { isGeneratedId } from "../../workloads/runtime/confinement.ts";
 import { execute } from "../../workloads/runtime/execution.ts";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
+import { noData } from "../drivers/content.ts";
 import { DataNotes } from "../drivers/data-notes.ts";
 import { isEarlierData, locateVolume, type VolumeSources } from "./volumes.ts";
 import { refuseMountsInside } from "@aether/system/internal/mounts";
@@ -24,20 +25,19 @@ export async function execInVolume(
   command: readonly string[],
 ): Promise<Execution> {
   const order = volumesInView.get(view(), id);
-  if (order?.wanted !== "kept" || !isPrimaryOn(order.holders, node)) throw new Error(`the volume ${id} is not on ${node}`);
+  if (order?.wanted !== "kept" || !isPrimaryOn(order.holders, node)) throw new Error(`the volume is not on ${node}`);
   if (setsOwners === true && process.getuid?.() !== 0)
     throw new Error(
       `the agent of ${node} does not run as root, so it cannot keep the files' owners; see: aether workload cp --help`,
     );
   const { disks, place, files } = await locateVolume({ runtimes, dataDir }, id, order);
-  if (!(await disks.has(id)) || (await isEarlierData(order, { place, files })))
-    throw new Error(`the data of volume ${id} is missing`);
+  if (!(await disks.has(id)) || (await isEarlierData(order, { place, files }))) throw noData();
   // The files come with owners of their own, which the next start hands over.
   if (setsOwners === true) await new DataNotes({ place, files }).set("owner", null);
   // In a folder that is open to all, the command may have another user than the process.
   if (writes && kind === "process") await new DataNotes({ place, files }).set("user", null);
   const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));
-  if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
+  if (disk.type === "device") throw new Error("the volume is a virtual machine's disk, which only that machine can read");
   // Such a copy moves the volume's content away, and deletes it.
   if (setsOwners === true) await refuseMountsInside(disk.path);
   const isRoot = process.getuid?.() === 0;

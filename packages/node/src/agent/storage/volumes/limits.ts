@@ -49,7 +49,7 @@ export function findExceededLimit(
     const usedBytes = measuredBytes(id) ?? 0;
     if (fullnessOf(usedBytes, order.sizeBytes) !== "exceeded") continue;
     const sizes = `${bytesText(usedBytes)}, more than its size of ${bytesText(order.sizeBytes)}`;
-    return `volume ${id} holds ${sizes}; ${waysToRoom(true)}`;
+    return `its volume ${entry.name} holds ${sizes}; ${waysToRoom(true)}`;
   }
   return null;
 }

@@ -167,12 +167,13 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const notes = new DataNotes({ place, files });
   if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
   // After a recovery a placement from before a promotion can come back.
-  if (!isPrimaryOn(order?.holders, sources.node)) throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
+  if (!isPrimaryOn(order?.holders, sources.node))
+    throw new Error(`its volume ${entry.name} is on ${order?.holders?.primary} now`);
   // On its own disk a node has the data of a used volume, whatever an older note says: a promotion may have brought it.
   if (hasData && (order?.used !== true || isShared(entry.driver)))
-    await refuseForeignData(notes, id, tenant, (tenant !== null || isStandalone(id)) && order?.used === false);
+    await refuseForeignData(notes, tenant, (tenant !== null || isStandalone(id)) && order?.used === false);
   // A standalone volume belongs to no application.
-  if (hasData && order?.used === false && !isStandalone(id)) await refuseOtherApplication(notes, id, [application]);
+  if (hasData && order?.used === false && !isStandalone(id)) await refuseOtherApplication(notes, [application]);
   if (hasData) await passMigration(sources, id, migrationNotes({ place, files }, entry), entry);
   if (hasSeveralUsers(sources, id, entry)) {
     // A user that raised the mark to its own epoch would lock the earlier users out. The order's epoch is no later than that of any user.
@@ -202,7 +203,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const attached = await disks.attach(id, sizeBytes, template.kind === "vm" ? "device" : "folder");
   const originals = template.kind === "process" ? await findOriginals(sources.view(), assignment, notes, attached.path) : [];
   const disk = { ...attached, ...(originals.length > 0 && { originals }) };
-  if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
+  if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(entry.name, disk.path);
   // A container's workers and readers often have another account than the volume's owner, as do the readers of an application's volume.
   const isOpen = !hasData && (template.kind === "container" || entry.ofApplication !== undefined);
   // The agent's data folder is closed to the node's other users. A folder that an operator has made may not be.
@@ -264,14 +265,14 @@ async function passMigration({ view, dataDir }: VolumeSources, id: string, notes
   );
   if (closed !== undefined)
     throw new Error(
-      `migration ${closed} has copied the volume ${id} away, and this data may be stale; to use it, delete ${notes.fileOf("closed", closed)}`,
+      `migration ${closed} has copied the volume away, and this data may be stale; to use it, delete ${notes.fileOf("closed", closed)}`,
     );
   if (filling === undefined) return;
   const commit = volumeMigrationsInView.get(view(), filling)?.commit;
   // Any node may get a shared copy, also when the only one that sees the migration has died before it adopted that.
   const isBound = isShared(storage.driver) && order?.used === true && isSamePlace(order, storage);
   if (!commit && !(isBound && (await notes.values("sealed")).length > 0))
-    throw new Error(`this data of the volume ${id} is the unfinished copy of migration ${filling}; delete it`);
+    throw new Error(`this data of the volume is the unfinished copy of migration ${filling}; delete it`);
   if (commit && !isShared(storage.driver)) await notePromotion(dataDir, id, commit.epoch);
   await notes.set("filling", null);
 }
@@ -285,20 +286,20 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
   const notes = new DataNotes({ place, files });
   if (isShared(entry.driver)) {
     if (!hasData) throw new Error(`the data of volume ${id} is missing`);
-    await refuseForeignData(notes, id, tenant, false);
+    await refuseForeignData(notes, tenant, false);
   } else if (isMirrored(entry.driver)) {
     // Its copy is here already, and the driver waits until the order lets it be a second primary.
     if (!hasData || volumesInView.get(sources.view(), id)?.drbd === undefined)
-      throw new Error(`the node has no copy of the volume ${id}`);
+      throw new Error(`the node has no copy of the volume ${entry.name}`);
   } else {
     if (hasData && !(await notes.values("incoming")).includes(migration))
-      throw new Error(`the node has other data of the volume ${id}; delete that there, or choose another node`);
+      throw new Error(`the node has other data of the volume ${entry.name}; delete that there, or choose another node`);
     await notes.set("incoming", migration);
     await notes.set("tenant", tenant ?? "");
     if (entry.location !== undefined) await notes.set("node", sources.node);
   }
   const disk = await disks.attach(id, entry.sizeBytes, "device");
-  if (tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
+  if (tenant !== null && disk.type === "folder") await refuseLinks(entry.name, disk.path);
   return disk;
 }
 
@@ -308,15 +309,16 @@ async function attachReader(sources: VolumeSources, { workload, slot }: Assignme
   const disks = await sources.runtimes.driver(entry);
   if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
   const disk = await disks.attachReader(id);
-  if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
+  if (disk.type === "device")
+    throw new Error(`its volume ${entry.name} is a virtual machine's disk, which only that machine can read`);
   return { ...disk, isOwned: true };
 }
 
 /** The volume may have been a container's, and the machine would get the node's file or device that a link names. */
-async function refuseLinks(id: string, folder: string): Promise<void> {
+async function refuseLinks(name: string, folder: string): Promise<void> {
   const test = ["-maxdepth", "1", "-name", "disk.*", "!", "-type", "f", "-printf", "x", "-quit"];
   if ((await runTool("find", [`${folder}/`, "-mindepth", "1", ...test], { timeout: 30_000 })) !== "")
-    throw new Error(`the volume ${id} has a disk.* that is no plain file; give the machine a volume of another name`);
+    throw new Error(`its volume ${name} has a disk.* that is no plain file; give the machine a volume of another name`);
 }
 
 /** False if that failed. A folder that everybody may write to is meant for agents with several accounts, and stays so. */

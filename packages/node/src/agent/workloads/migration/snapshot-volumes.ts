@@ -44,7 +44,7 @@ export function listSnapshotVolumes(
           await driver.takeSnapshot(id, name);
           if (hasFirmware) await writeFirmware(driver, id, name, firmware);
         },
-        checkRoom: () => refuseOverfill(driver, 1, `the snapshots of ${id}`),
+        checkRoom: () => refuseOverfill(driver, 1, "the volume's snapshots"),
       };
     }),
   );

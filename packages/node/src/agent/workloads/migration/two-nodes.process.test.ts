@@ -189,7 +189,7 @@ describe.skipIf(!canRunGuests)("a machine between two nodes", { timeout: 300_000
     const foreign = join(nodes.other.dataDir, "volumes/web.0.qcow2");
     mkdirSync(foreign);
     await nodes.begin();
-    expect((await nodes.other.untilState(nodes.id, "failed")).why).toMatch(/has other data of the volume web.0.qcow2/);
+    expect((await nodes.other.untilState(nodes.id, "failed")).why).toMatch(/has other data of the volume qcow2/);
     await nodes.decide("aborted");
     expect(volumesOn(nodes.other)).toEqual(["web.0.qcow2"]);
     rmSync(foreign, { recursive: true });

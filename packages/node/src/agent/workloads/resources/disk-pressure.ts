@@ -40,7 +40,7 @@ interface Excess {
   readonly freeBytes: number;
 }
 
-type VolumeAllowance = Allowance & { readonly id: string; readonly hasSize: boolean };
+type VolumeAllowance = Allowance & { readonly id: string; readonly name: string; readonly hasSize: boolean };
 
 interface Eviction {
   readonly task: Task;
@@ -174,7 +174,13 @@ export class DiskPressure {
         // A task keeps its template when its volume grows.
         const sizeBytes = Math.max(volume.sizeBytes, this.#figures.orderOf(id)?.sizeBytes ?? 0);
         const hasSize = sizeBytes > 0;
-        return { id, hasSize, bytes: hasSize ? sizeBytes : (this.#heldWithRoom.get(id) ?? 0), folders: [folder] };
+        return {
+          id,
+          name: volume.name,
+          hasSize,
+          bytes: hasSize ? sizeBytes : (this.#heldWithRoom.get(id) ?? 0),
+          folders: [folder],
+        };
       });
   }
 }
@@ -194,8 +200,8 @@ const hasNeighbour = ({ workload, slot }: Assignment, running: readonly Task[]):
 const describe = (subject: string, bytes: number): string =>
   `the node's disk is nearly full, and ${subject} ${Math.ceil(bytes / 2 ** 20)} MiB more than`;
 
-const describeVolume = ({ id, hasSize, excessBytes }: VolumeAllowance & Excess): string =>
-  `${describe(`volume ${id} has`, excessBytes)} ${hasSize ? "its size" : "when there was room"}`;
+const describeVolume = ({ name, hasSize, excessBytes }: VolumeAllowance & Excess): string =>
+  `${describe(`its volume ${name} has`, excessBytes)} ${hasSize ? "its size" : "when there was room"}`;
 
 /** One walk for all. Nothing is walked on a disk that has room. */
 async function measureExcesses<A extends Allowance>(allowances: readonly A[]): Promise<readonly (A & Excess)[]> {

@@ -155,7 +155,7 @@ async function exportAtRest(
 ): Promise<void> {
   const { name } = volume;
   const driver = await job.on(volume).driver();
-  if (!(await driver.has(volume.volume))) throw noData(volume.volume);
+  if (!(await driver.has(volume.volume))) throw noData();
   let disk: Disk;
   if (hasSnapshot || isPooled(volume)) {
     cleanups.push(() => deleteSnapshot(job, volume));

@@ -32,7 +32,7 @@ export async function restoreMachine(job: Job, from: string, named: string): Pro
       const driver = await access.driver();
       const notes = await access.notes();
       // Refuse another tenant's leftover data here: if the swap failed, the machine would start with it.
-      if (await driver.has(volume.volume)) await refuseForeignData(notes, volume.volume, tenant, isStandalone(volume.volume));
+      if (await driver.has(volume.volume)) await refuseForeignData(notes, tenant, isStandalone(volume.volume));
       await driver.replace(
         volume.volume,
         volume.sizeBytes,

@@ -27,8 +27,7 @@ export async function prepareStart(
   const entry = template.volumes.find(({ name }) => name === mount.name);
   const { notes } = await openVolume(ports, volume, entry);
   const held = await notes.values("standby-data");
-  if (held.includes(partialData))
-    throw new Error(`this node has only a part of a standby's copy of ${volume}; restore the volume`);
+  if (held.includes(partialData)) throw new Error("this node has only a part of a standby's copy; restore the volume");
   const places = await listPlaces([mount]);
   // The undoing of a restore can bring a standby's data back without its note.
   for (const place of places) await inPlace(place, async (folder) => place.engine.standby?.disown(folder));

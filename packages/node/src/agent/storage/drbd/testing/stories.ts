@@ -40,7 +40,7 @@ async function incomplete(): Promise<void> {
     "create-md",
   );
   await sh(`blkdiscard -f -z /dev/a1/aether.drbdmd_${id}; drbdmeta ${otherFormat.join(" ")}`);
-  await assert.rejects(file(), /cannot read the metadata of half.0.data; if another version made it, load that module/);
+  await assert.rejects(file(), /cannot read the volume's metadata; if another version made it, load that module/);
   await driver.setAside(id, "1");
   assert.deepEqual([await driver.has(id), await driver.listAside(id)], [false, [`a1/aether-aside.drbd_${id}+1`]]);
 }

@@ -1,0 +1,17 @@
+import type { World } from "../../kernel/world.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
+import { isStandalone } from "../../workloads/spec/storage.ts";
+import type { VolumeJob } from "./state.ts";
+
+/** For whatever waits for this job. Nobody has asked for an automatic backup, so it says what that is for. */
+export function describeJobInTheWay(world: World, { id, row }: VolumeJob): string {
+  const purpose = findPurpose(row);
+  if (purpose === undefined) return `the ${row.task.kind} ${isStandalone(row.volume) ? id : nameOfVolume(world, id)} comes first`;
+  return `a volume takes one job at a time, and ${nameOfVolume(world, row.volume)} gets an automatic backup ${purpose}`;
+}
+
+function findPurpose({ task, dueAt }: VolumeJob["row"]): string | undefined {
+  if ("forLog" in task) return "from which on its database can return to any second";
+  if ("afterRestore" in task) return "of its restored data";
+  return task.kind === "backup" && dueAt !== null ? "by its schedule" : undefined;
+}
