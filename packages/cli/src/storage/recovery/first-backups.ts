@@ -28,7 +28,9 @@ export async function makeFirstBackups(session: Session): Promise<readonly Volum
       const { backups, nextBackupAt, repository } = await readCatalog(api, volume.id);
       if (backups.length > 0 || nextBackupAt === null) break;
       if (request === requestWhole)
-        shell.err(`making the first backup of ${volume.fullName ?? volume.id}, which a rebuild would lose otherwise\n`);
+        shell.err(
+          `making the first backup of ${volume.fullName ?? volume.id} ahead of its schedule, because a rebuild needs one\n`,
+        );
       const fault = silences.get(repository) ?? (await findFault(session, request(api, volume)));
       faults.set(volume.id, fault);
       if (fault !== undefined && parseSilentStore(fault) !== undefined) silences.set(repository, fault);
