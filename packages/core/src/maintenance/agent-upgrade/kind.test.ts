@@ -60,11 +60,13 @@ it("the members' agents go together once one of them has passed, which a plain a
   expect(groupsOnTrial(bench)).toEqual(["a1", "n1", "n2 n3"]);
 });
 
-it("the agent of a member with a singleton goes alone, and so does one of an earlier release", () => {
+it("the agents of members with singletons go one at a time, and so do those of an earlier release", () => {
   const withSingleton = fleet(["n1", "n2", "n3"]);
-  const { incarnation } = withSingleton.bench.agent("n3");
-  const singleton = { id: "db.0.5f3a9c1e", node: "n3", incarnation, workloadType: "service", exclusive: true };
-  withSingleton.bench.world.apply([{ ...placementSamples[0]!, ...singleton }]);
+  for (const node of ["n2", "n3"]) {
+    const { incarnation } = withSingleton.bench.agent(node);
+    const singleton = { id: `db-${node}.0.5f3a9c1e`, node, incarnation, workloadType: "service", exclusive: true };
+    withSingleton.bench.world.apply([{ ...placementSamples[0]!, ...singleton }]);
+  }
   withSingleton.start();
   expect(groupsOnTrial(withSingleton.bench)).toEqual(["n1", "n2", "n3"]);
   const earlier = fleet(["n1", "n2", "n3"], 7);
@@ -83,6 +85,13 @@ it("the agent of a member goes alone if its silence would make a fence switch th
   for (const node of ["n1", "n2", "n3"]) placeMovable(bench, node);
   start();
   expect(groupsOnTrial(bench).map((group) => group.split(" ").length)).toEqual([1, 1, 1]);
+});
+
+it("the one member at risk does not wait for a member that cannot go down", () => {
+  const { bench, start } = fleet(["n1", "n2", "n3"]);
+  for (const node of ["n1", "n3"]) placeMovable(bench, node);
+  start();
+  expect(groupsOnTrial(bench).slice(0, 3)).toEqual(["n1", "n2", "n2 n3"]);
 });
 
 it("the agents of members whose fences have no power switch go together", () => {

@@ -3,7 +3,7 @@
  *
  * Invariant: a target that begins leaves no more nodes unavailable than the budget allows, unless it was one of them. The active targets
  * share a failure domain. One member is active in the whole cluster at most, after the agents, and the leader is last. A member
- * that its kind spares counts as an agent here, once another member has taken the change.
+ * that its kind spares counts as an agent here, once another member has taken the change, and no member waits for its end.
  * Among the agents of a wave, and among its members, the nodes that carry a primary go after the others, also after the leader.
  */
 import { describeDisruption, disruptionOf } from "../../cluster/disruption/state.ts";
@@ -82,7 +82,7 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
     if (busy.size > 0 && blockers.length >= pageSize) break;
   }
   if (!hasAgents) {
-    const blocker = memberBlocker(world, busy);
+    const blocker = memberBlocker(pass);
     if (blocker !== null) return { moves, blocker: active.length > 0 ? null : blocker };
     for (const target of nextMembers(pass, queuedMembers))
       if (moves.length === 0 && (down.has(target.node) || hasRoom())) admit(target);
@@ -147,15 +147,19 @@ function admitTogether(pass: Pass): Admitted {
 
 const isQueued = ({ operation }: Pass, { state, wave }: TargetRow): boolean => state === "queued" && wave === operation.row.wave;
 
-const busyNodes = (world: World): Set<string> =>
+/** The nodes that are under way in an operation or a reboot. `exceptIn` names an operation to leave out. */
+const busyNodes = (world: World, exceptIn?: string): Set<string> =>
   new Set([
-    ...world.by(operations, "is", "open").flatMap(({ id }) => activeNodesOf(world, id)),
+    ...world.by(operations, "is", "open").flatMap(({ id }) => (id === exceptIn ? [] : activeNodesOf(world, id))),
     ...[...world.all(reboots)].flatMap(({ id }) => world.by(nodeReboots, "state", `${id}/busy`).map((part) => part.id)),
   ]);
 
-function memberBlocker(world: World, busy: ReadonlySet<string>): Blocker | null {
+function memberBlocker(pass: Pass): Blocker | null {
+  const { world, operation } = pass;
   const disruption = disruptionOf(world);
   if (disruption !== undefined) return { why: describeDisruption(disruption), command: null };
+  const atRisk = activeNodesOf(world, operation.id).filter((node) => !isSpared(pass, node));
+  const busy = new Set([...busyNodes(world, operation.id), ...atRisk]);
   const member = allMembers(world).find(({ name }) => busy.has(name));
   return member === undefined ? null : { why: `member ${member.name} is under way in another operation`, command: null };
 }
