@@ -8,6 +8,9 @@ import { successionStatement } from "@aether/core/internal/cluster/agent-protoco
 import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
 import { SettleGeneration } from "@aether/core/internal/cluster/generation/commands";
 import { isSettled } from "@aether/core/internal/cluster/generation/state";
+import { UpgradeAgents } from "@aether/core/internal/maintenance/agent-upgrade/commands";
+import { TargetStepBegun } from "@aether/core/internal/maintenance/operation/events";
+import { targetId } from "@aether/core/internal/maintenance/operation/state";
 import { clusterId } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { jobs, PlaceJob } from "./testing/job-noun.ts";
@@ -39,6 +42,22 @@ async function impersonate(certificate = box.certificate, greeting: object = hel
   await line.say(greeting);
   return line;
 }
+
+it.each([
+  ["preparing", false],
+  ["active", true],
+] as const)(
+  "an agent that is %s in an upgrade has its heartbeat confirmed before the next tick: %s",
+  async (state, isConfirmed) => {
+    const line = await impersonate();
+    const order = { release: "9.0.0+bbbbbbbbbbbb", bundles: [], allowOlder: false, withinMs: 60_000, nodes: ["box"] };
+    lab.submit(UpgradeAgents.of("0000000a", order));
+    const step = { step: state === "active" ? "trial" : "stage", state, until: lab.wall() + 60_000, boot: "first" };
+    lab.append([TargetStepBegun.of(targetId("0000000a", "box"), { ...step, isDown: false, hasChanged: true, hasOrder: true })]);
+    await line.say({ t: "beat", n: 1 });
+    expect(kinds(line.frames).includes("confirmed")).toBe(isConfirmed);
+  },
+);
 
 describe("a view", () => {
   it("holds the agent's own things, and a change of another's sends it nothing", async () => {

@@ -18,6 +18,7 @@ import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { isAgentOnTrial } from "@aether/core/internal/maintenance/agent-upgrade/state";
 import { isOutdated, join, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
 import { Broadcast } from "./broadcast.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
@@ -48,6 +49,8 @@ interface Connection {
 const firstFrameTicks = 5;
 const silentTicks = lostMs / relayMs;
 const framesPerTickMax = 1_000;
+/** A member with more sessions reports only at its ticks, because the leader estimates their number from the size of a report. */
+const fewSessionsMax = 20;
 const thirdOfLifeMs = (certificateDays * 86_400_000) / 3;
 const renewAgainMs = 600_000;
 const generationThing = `${generations.name}/${generationId}`;
@@ -187,7 +190,11 @@ export class Hub {
       case "beat":
         if (frame.telemetry !== undefined) session.telemetry = { beat: text, at: this.#ports.timers.now() };
         session.fault = frame.fault;
-        return this.#relay.heard(session, frame.n);
+        this.#relay.heard(session, frame.n);
+        // An upgrade waits for a confirmation before an agent's trial, and again for its verdict.
+        if (this.#sessions.size <= fewSessionsMax && isAgentOnTrial(this.#ports.store.world, session.name))
+          void this.#relay.notify();
+        return;
       case "receipts":
         if (session.recording || !isPlausible(frame, session, this.#epoch))
           return refuse(link, violation("the receipts are not of this session"));
