@@ -1,13 +1,15 @@
 /** The command's second half, against the real rules of operations. */
 import { Readable } from "node:stream";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { operations } from "@aether/core/internal/maintenance/operation/state";
 import { UpgradeAgents } from "@aether/core/internal/maintenance/agent-upgrade/commands";
 import { OperationBench } from "@aether/core/internal/maintenance/operation/testing/operation-bench";
 import type { Command } from "@aether/core/internal/kernel/command";
+import { ArtifactTagged } from "@aether/core/internal/workloads/artifact/events";
 import { refused } from "../../base/terminal/failure.ts";
 import { cancelStaging, stageAgents, upgradeAgents, type AgentUpgrade } from "./agents.ts";
+import type { Bundle } from "./bundles.ts";
 
 const release = "0.8.0+bbbbbbbbbbbb";
 const agent = { version: "0.7.0", level: 7, contact: "reachable", joined: true };
@@ -53,7 +55,7 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const bytes = async () => Readable.from([Buffer.from(JSON.stringify({ index: 1, nodes }))]);
   const shell = { err: () => undefined, drained: () => Promise.resolve() };
   const progress = { inform: () => undefined, end: () => undefined };
-  const goal = { featureLevel: 8, release, bundles: [], back: false, withinMs: 60_000 };
+  const goal = { featureLevel: 8, release, bundles: [], back: false, withinMs: 60_000, uploaded: new Map() };
   return {
     bench,
     carried,
@@ -120,6 +122,20 @@ it("does not wait for an agent that is still staging when the members are done",
   bench.answer = (node, order) => (node === "a2" && order.operation === staging?.id ? null : answer(node, order));
   await upgradeAgents(upgrade);
   expect([bench.show(staging?.id).state, ...trials]).toEqual(["cancelled", "a1", "a2"]);
+});
+
+it("does not upload a bundle again that the staging has uploaded", async () => {
+  const { bench, nodes, trials, upgrade } = fleet({ a1: [] });
+  const platform = "linux-x64";
+  Object.assign(nodes[0]!, { agent: { ...agent, release: { id: "0.7.0+aaaaaaaaaaaa", platform } } });
+  const digest = `sha256:${"ab".repeat(32)}`;
+  const tag = { name: "aether", version: "1", file: "1", temporary: true, uploaded: 1, by: "operator", bytes: 9 };
+  bench.apply([ArtifactTagged.of(digest, tag)]);
+  const archive = vi.fn<Bundle["archive"]>();
+  const bundles = [{ release: { platform, levels: { newest: 9 } }, archive } as unknown as Bundle];
+  await upgradeAgents({ ...upgrade, bundles, uploaded: new Map([[platform, digest]]) });
+  expect(trials).toEqual(["a1"]);
+  expect(archive).not.toHaveBeenCalled();
 });
 
 it("ends the staging of a release that has failed at a member", async () => {

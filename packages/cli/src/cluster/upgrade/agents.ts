@@ -36,6 +36,8 @@ export interface AgentUpgrade {
   /** --back: agents may go to an older release. */
   readonly back: boolean;
   readonly withinMs: number;
+  /** The digests of the bundles that this command has uploaded as artifacts, by platform. Both operations use them. */
+  readonly uploaded: Map<string, string>;
 }
 
 export type AgentSteps = AgentPlan<AgentNode>;
@@ -175,7 +177,7 @@ async function requireHarmlessRetry(api: Api, operation: OperationAnswer, late: 
 
 async function uploadBundles(u: AgentUpgrade, nodes: readonly AgentNode[]) {
   const platforms = new Set(nodes.map(({ agent }) => agent?.release?.platform));
-  const uploaded = new Map<string, string>();
+  const { uploaded } = u;
   for (const { release, archive } of u.bundles) {
     if (!platforms.has(release.platform) || uploaded.has(release.platform)) continue;
     const { file } = await archive();

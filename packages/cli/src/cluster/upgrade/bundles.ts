@@ -110,7 +110,9 @@ export class Bundles {
     const folder = this.#newPath();
     const archive = await describeArchive(file);
     // It is unpacked only to verify it and to learn its release.
-    const release = await unpack(createReadStream(file), folder).catch((error: Error) => refuse(error.message));
+    const release = await unpack(createReadStream(file, { highWaterMark: 1 << 20 }), folder).catch((error: Error) =>
+      refuse(error.message),
+    );
     await rm(folder, { recursive: true });
     return { release, archive: () => Promise.resolve(archive) };
   }

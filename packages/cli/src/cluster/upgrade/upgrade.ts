@@ -215,6 +215,7 @@ async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> 
     bundles,
     back,
     withinMs,
+    uploaded: new Map(),
   };
   const agentSteps = await findAgentSteps(agentUpgrade);
   const agentNames = agentSteps.ordered.map(({ name }) => name);
