@@ -9,8 +9,8 @@ import { gzip } from "node:zlib";
 import { tarStream, type ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 
 const pieceBytes = 2 * 1024 * 1024;
-/** The size of Node's thread pool. */
-const piecesAtOnce = 4;
+/** One less than Node's thread pool has, so that a command's other work with files does not queue behind the pieces. */
+const piecesAtOnce = 3;
 
 /** Where an archive lies until it is whole. */
 export const draftOf = (path: string): string => `${path}.part`;

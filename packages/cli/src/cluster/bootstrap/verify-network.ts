@@ -19,7 +19,6 @@ function awaitRouters({ plan, steps }: Bootstrap, api: Api): Promise<readonly Pi
   const waiting = {
     what: "all nodes are in the private network",
     withinMs: routerWaitMs,
-    everyMs: 500,
     inform: (text: string) => steps.inform(text),
   };
   return waitFor(waiting, async () => {

@@ -79,15 +79,17 @@ export async function awaitLeader(b: Bootstrap, peers: Peers): Promise<Did<Membe
   const report = (text: string): void => b.steps.inform(text);
   const hint = "a quorum of the daemons must reach each other on their ports; their logs tell more";
   const leader = await waitFor({ what: "a quorum agrees on a leader", withinMs: b.waitMs, inform: report, hint }, async () => {
-    const seen = await agreedLeader(peers);
-    if ("waiting" in seen) await failIfEnded(b.provider, b.plan.name, new Set(peers.all.map(({ name }) => name)));
+    const answers = (await Promise.all(peers.all.map((peer) => askMember(peer)))).filter((answer) => answer !== null);
+    const seen = agreedLeader(answers, peers);
+    // A question to the provider is a login on every host, or a cloud's request. A daemon that answers has not ended.
+    if ("waiting" in seen && answers.length < peers.all.length)
+      await failIfEnded(b.provider, b.plan.name, new Set(peers.all.map(({ name }) => name)));
     return seen;
   });
   return { result: leader, detail: `${leader.node} leads in term ${leader.term}` };
 }
 
-async function agreedLeader(peers: Peers): Promise<{ ready: MemberAnswer } | { waiting: string }> {
-  const answers = (await Promise.all(peers.all.map((peer) => askMember(peer)))).filter((answer) => answer !== null);
+function agreedLeader(answers: readonly MemberAnswer[], peers: Peers): { ready: MemberAnswer } | { waiting: string } {
   for (const candidate of answers) {
     if (candidate.leader?.member !== candidate.member) continue;
     const voters = candidate.voters.length;

@@ -3,10 +3,10 @@
 new=/opt/aether.new
 rm -rf $new
 mkdir -p $new
-cat >$new/.bundle
+# tar works while the bundle is still arriving. Nothing of it runs before the digest is checked.
+tee $new/.bundle | tar -xzf - -C $new --strip-components=1 --no-same-owner
 sha=$(sha256sum <$new/.bundle | cut -c1-64)
 eval "${check_digest?}"
-tar -xzf $new/.bundle -C $new --strip-components=1 --no-same-owner
 rm $new/.bundle
 $new/bin/node --version >/dev/null || fail "the bundle does not run on this machine ($(uname -m))"
 echo "$sha" >$new/.sha256
