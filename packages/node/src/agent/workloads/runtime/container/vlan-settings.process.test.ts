@@ -8,6 +8,8 @@ import { VlanSettings } from "./vlan-settings.ts";
 const env = toolEnvironment();
 const makeBridge = "ip link add name br0 up type veth peer name br1; ip link set br1 up";
 const makeInterface = "ip link add name eth1 link br0 address 02:00:00:00:00:07 up type macvlan";
+/** podman goes on if it finds no interface to delete. */
+const remakeInterface = `ip link delete eth1 2>/dev/null || :; ${makeInterface}`;
 const canRun = spawnSync("unshare", ["--net", "sh", "-ec", `${makeBridge}; ${makeInterface}`], { env }).status === 0;
 
 async function startContainer() {
@@ -33,7 +35,7 @@ describe.skipIf(!canRun)("a reload of a container's networks", () => {
     const { pid, sh } = await startContainer();
     sh(settings);
     const before = sh(show);
-    const reload = () => Promise.resolve(sh(`ip link delete eth1; ${makeInterface}`));
+    const reload = () => Promise.resolve(sh(remakeInterface));
     await new VlanSettings(pid).keepThrough(reload);
     expect(sh(show)).toBe(before);
     const failingReload = () => reload().then(() => Promise.reject(new Error("podman failed")));
@@ -41,14 +43,21 @@ describe.skipIf(!canRun)("a reload of a container's networks", () => {
     expect(sh(show)).toBe(before);
   });
 
-  it("gives them back at the next try, if the first has left no interface", async () => {
+  it("keeps the interface itself, to which a DHCP client's socket is bound", async () => {
+    const { pid, sh } = await startContainer();
+    sh(makeInterface);
+    const listIndexes = "ip -oneline link show | cut -d : -f 1,2";
+    const before = sh(listIndexes);
+    await new VlanSettings(pid).keepThrough(() => Promise.resolve(sh(remakeInterface)));
+    expect(sh(listIndexes)).toBe(before);
+  });
+
+  it("gives the interface back if podman has failed before it made a new one", async () => {
     const { pid, sh } = await startContainer();
     sh(settings);
     const before = sh(show);
-    const kept = new VlanSettings(pid);
-    const failingReload = () => Promise.resolve(sh("ip link delete eth1")).then(() => Promise.reject(new Error("podman failed")));
-    await expect(kept.keepThrough(failingReload)).rejects.toThrow("podman failed");
-    await kept.keepThrough(() => Promise.resolve(sh(makeInterface)));
+    const failingReload = () => Promise.reject(new Error("podman failed"));
+    await expect(new VlanSettings(pid).keepThrough(failingReload)).rejects.toThrow("podman failed");
     expect(sh(show)).toBe(before);
   });
 
@@ -59,7 +68,7 @@ describe.skipIf(!canRun)("a reload of a container's networks", () => {
     );
     const count = `{ ${show}; } | wc -l`;
     const before = sh(count);
-    await new VlanSettings(pid).keepThrough(() => Promise.resolve(sh(`ip link delete eth1; ${makeInterface}`)));
+    await new VlanSettings(pid).keepThrough(() => Promise.resolve(sh(remakeInterface)));
     expect(sh(count)).toBe(before);
   });
 
