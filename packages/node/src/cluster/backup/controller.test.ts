@@ -7,6 +7,8 @@ import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { memberOf, operator, readyCluster, type RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { consolidate } from "@aether/store/internal/git/consolidate";
+import { cutHistory } from "@aether/store/internal/git/shallow";
 import type { Answer, EventStore } from "@aether/store/internal/types";
 import { afterAll, describe, expect, it } from "vitest";
 import { makeLog } from "../../base/process/log.ts";
@@ -124,7 +126,7 @@ class Fleet {
         if (!this.dirty && !force) return null;
         this.dirty = false;
         const { index } = this.bench.world;
-        const commit = await commitOn(member.home, `${cause} ${index}`);
+        const commit = await commitOn(member.home, `${cause} ${index}`, undefined, Math.floor(this.now / 1_000));
         return { commit, index, at: 0, tookMs: 5, bytes: 100, things: 9, changed: 1, wanted: commit };
       },
       takeChanged: () => this.changesDesiredState,
@@ -382,6 +384,36 @@ describe("a member that does not lead", () => {
     await fleet.pass(70_000);
     expect(await n3.home.head()).toBe(fleet.row.last!.commit);
   });
+});
+
+it.for(["follows", "leads"])("a member that has missed more backups than are kept %s in the others' history", async (role) => {
+  const fleet = new Fleet(false);
+  const keep = 2;
+  const absent = fleet.members[2]!;
+  const backUp = async (): Promise<string> => {
+    fleet.dirty = true;
+    trigger(fleet);
+    await fleet.pass(10_000);
+    return fleet.row.last!.commit;
+  };
+  const lastSeen = await backUp();
+  absent.answers = false;
+  const leaders = await fleet.members[0]!.home.repository();
+  for (let missed = 0; missed <= keep; missed++) await backUp();
+  await cutHistory(leaders, keep);
+  await consolidate(leaders);
+  const newestMissed = await backUp();
+
+  absent.answers = true;
+  if (role === "leads") {
+    fleet.members[0]!.answers = false;
+    fleet.leader = 3;
+  }
+  const next = await backUp();
+  expect(fleet.row.last?.note).toBe("");
+  expect(await absent.home.head()).toBe(next);
+  expect((await (await absent.home.repository()).commit(next)).parents).toEqual([newestMissed]);
+  expect(await new RepositoryHome(`${absent.home.dir}.aside-behind-1`).head()).toBe(lastSeen);
 });
 
 describe("a new leader", () => {
