@@ -30,6 +30,8 @@ export const cpuMsWithEndedChildren = (pid: number): number => 1000 * addCpuSeco
 export const cpuMsOf = (pid: number): number =>
   readdirSync(`/proc/${pid}/task`).reduce((ms, task) => ms + fieldOf(pid, `task/${task}/schedstat`, /^(\d+)/) / 1e6, 0);
 
+export const mainThreadMs = (pid: number): number => fieldOf(pid, `task/${pid}/schedstat`, /^(\d+)/) / 1e6;
+
 const fieldOf = (pid: number, file: string, pattern: RegExp): number =>
   Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1] ?? Number.NaN);
 const writtenBytesOf = (pid: number): number => fieldOf(pid, "io", /^write_bytes: (\d+)/m);

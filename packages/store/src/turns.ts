@@ -5,16 +5,16 @@
 import { eventLoop } from "./timing.ts";
 import type { StoreTiming } from "./types.ts";
 
-const sliceMs = 2;
-
 /** Between two small steps of work: `if (turns.due) await turns.next()`. */
 export class Turns {
   private readonly timing: Pick<StoreTiming, "now" | "immediate">;
   private readonly waiting: (() => void)[] = [];
+  private readonly sliceMs: number;
   private sliceEnds = Number.NEGATIVE_INFINITY;
 
-  constructor(timing: Pick<StoreTiming, "now" | "immediate">) {
+  constructor(timing: Pick<StoreTiming, "now" | "immediate">, sliceMs = 2) {
     this.timing = timing;
+    this.sliceMs = sliceMs;
   }
 
   /** The current slice is used up. */
@@ -40,7 +40,7 @@ export class Turns {
 
   private schedule(): void {
     this.timing.immediate(() => {
-      this.sliceEnds = this.timing.now() + sliceMs;
+      this.sliceEnds = this.timing.now() + this.sliceMs;
       this.waiting.shift()?.();
       if (this.waiting.length > 0) this.schedule();
     });
@@ -49,3 +49,5 @@ export class Turns {
 
 /** Of this process's event loop. */
 export const readTurns = new Turns(eventLoop);
+/** A large plan is a second of work, and a person waits for it. In slices of 2 ms, a busy member would take ten times as long. */
+export const planTurns = new Turns(eventLoop, 10);

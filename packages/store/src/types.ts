@@ -83,6 +83,11 @@ export interface Listing {
   close(): void;
 }
 
+/** The applied rows of one index, while entries go on being applied. It keeps the old form of each changed row until it is disposed of. */
+export interface PinnedWorld extends Disposable {
+  readonly world: World;
+}
+
 export interface Watch {
   /** Every wanted entry below this index has been handed over. */
   readonly next: Index;
@@ -159,6 +164,8 @@ export interface EventStoreOptions {
   readonly onFatal: (e: Error) => never;
   /** Told of every command refused for its role or by a gate, so that the node can record the refusals. Must not throw. */
   readonly onDenied?: (s: Submission, r: Rejection) => void;
+  /** Told what a rule has thrown, where `submit` cannot throw it because the command has waited or has steps. */
+  readonly onFailed?: ((command: string, error: unknown) => void) | undefined;
   /** Which events make members remember a state digest to compare. Default: those of type `CheckpointRecorded`. */
   readonly isCheckpoint?: (e: DomainEvent) => boolean;
   /** The level up to which event types may be written. Default: `featureLevel` of the cluster's row, 1 while there is none. */
@@ -185,6 +192,8 @@ export interface EventStore {
   /** A linearizable read point: afterwards `world` reflects everything acknowledged before the call. Rejects with raft's ReadFailed. */
   barrier(deadlineMs: number): Promise<Index>;
 
+  /** For a reader that takes several turns of the event loop. */
+  pinWorld(): PinnedWorld;
   /** The noun's rows in this range of ids, as they were at one moment between the call and its answer. */
   list(noun: string, range: IdRange): Promise<Listing>;
   /** At least one entry where there is one; with `bytesMax` about so many bytes at most. */

@@ -1,4 +1,5 @@
 import type { DomainEvent, FieldSummary, Identity, Role } from "./event.ts";
+import type { Steps } from "./steps.ts";
 import type { World } from "./world.ts";
 
 /** A request to change thing `<noun>/<id>`. `ifVersion` makes it conditional; a mismatch is the rejection `stale`. */
@@ -90,6 +91,8 @@ export const isRejection = (d: Decision): d is Rejection => "rejected" in d;
 /** Reads the thing a command is about; ifVersion has been checked before decide runs. */
 export type Decide<C extends Command> = (world: World, command: C, context: DecideContext) => Decision;
 
+export type DecideInSteps<C extends Command> = (world: World, command: C, context: DecideContext) => Steps<Decision>;
+
 export interface CommandType<C extends Command = Command> {
   readonly type: string;
   /** Roles that may issue it. Everyone else is refused as forbidden: default deny. */
@@ -100,6 +103,8 @@ export interface CommandType<C extends Command = Command> {
   /** Parses unknown input, once, at the edge. Returns the typed command or the rejection `invalid`. */
   readonly parse: (input: unknown) => C | Rejection;
   readonly decide: Decide<C>;
+  /** The same decision, for a rule whose work grows with its input. The leader prefers it. */
+  readonly decideInSteps?: DecideInSteps<C> | undefined;
 }
 
 /** The command is accepted, and there is nothing to record. */

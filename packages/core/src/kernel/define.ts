@@ -13,12 +13,14 @@ import {
   type CommandType,
   type Decide,
   type DecideContext,
+  type DecideInSteps,
   type Decision,
   type Rejection,
 } from "./command.ts";
 import type { DomainEvent, FieldSummary, Role } from "./event.ts";
 import { Timestamp, truncated, Version } from "./fields.ts";
 import type { EventType } from "./noun.ts";
+import { finish } from "./steps.ts";
 import type { World } from "./world.ts";
 
 type Fields = Readonly<Record<string, Schema.Codec<unknown, unknown>>>;
@@ -79,6 +81,7 @@ export interface DefinedCommand<F extends Fields, T extends string = string> {
   readonly unparsed: (id: string, fields: PayloadOf<F> & IfVersion) => Command;
   /** The command with its rule, as a noun lists it. */
   readonly decidedBy: (decide: (world: World, command: TypedCommand<F, T>, context: DecideContext) => Decision) => CommandType;
+  readonly decidedInSteps: (decide: DecideInSteps<TypedCommand<F, T>>) => CommandType;
 }
 
 export function defineCommand<const F extends Fields, const T extends string>(o: CommandDeclaration<F, T>): DefinedCommand<F, T>;
@@ -113,7 +116,11 @@ export function defineCommand(o: CommandDeclaration<Fields, string>): Omit<Defin
     parse,
     decide,
   });
-  return { type, roles, parse, of, unparsed, decidedBy };
+  const decidedInSteps = (decideInSteps: DecideInSteps<Command>): CommandType => ({
+    ...decidedBy((world, command, context) => finish(decideInSteps(world, command, context))),
+    decideInSteps,
+  });
+  return { type, roles, parse, of, unparsed, decidedBy, decidedInSteps };
 }
 
 /** An event type that can also make its events: type, version and id come first, then the payload in the caller's order. */

@@ -1,5 +1,5 @@
 /** Runs guards behind rules (docs/internals/controllers.md). ../guards.ts has the list. */
-import type { Command, CommandType, Decide, DecideContext, Decision, Rejection } from "./command.ts";
+import type { Command, CommandType, Decide, DecideContext, DecideInSteps, Decision, Rejection } from "./command.ts";
 import type { Noun } from "./noun.ts";
 import type { Registry } from "./registry.ts";
 import type { World } from "./world.ts";
@@ -28,25 +28,49 @@ export interface Guard {
 /** `registry` is a function, because the result is one of its nouns. */
 export const withGuards = (guards: readonly Guard[], registry: () => Registry, noun: Noun): Noun => ({
   ...noun,
-  commands: noun.commands.map((rule) => ({ ...rule, decide: guardRule(guards, registry, rule) })),
+  commands: noun.commands.map((rule) => ({
+    ...rule,
+    decide: guardRule(guards, registry, rule),
+    decideInSteps: guardSteps(guards, registry, rule),
+  })),
 });
 
 export function guardRule(guards: readonly Guard[], registry: () => Registry, rule: CommandType): Decide<Command> {
   const covering = guards.filter((guard) => guard.covers(rule));
   return (world, command, context) => {
-    for (const { admit } of covering) {
-      const refusal = admit?.({ world, command, context, registry: registry() }) ?? null;
-      if (refusal !== null) return refusal;
-    }
-    let decision = rule.decide(world, command, context);
-    if ("rejected" in decision) return explainRefusal(covering, world, command, decision);
-    for (const guard of covering) {
-      if (guard.skipsPlanSteps === true && context.isPlanStep === true) continue;
-      decision = guard.check({ world, command, context, decision, registry: registry() });
-      if ("rejected" in decision) return decision;
-    }
-    return decision;
+    const request = { world, command, context, registry: registry() };
+    return admitRequest(covering, request) ?? checkDecision(covering, request, rule.decide(world, command, context));
   };
+}
+
+function guardSteps(guards: readonly Guard[], registry: () => Registry, rule: CommandType): DecideInSteps<Command> | undefined {
+  const { decideInSteps } = rule;
+  if (decideInSteps === undefined) return undefined;
+  const covering = guards.filter((guard) => guard.covers(rule));
+  return function* (world, command, context) {
+    const request = { world, command, context, registry: registry() };
+    return admitRequest(covering, request) ?? checkDecision(covering, request, yield* decideInSteps(world, command, context));
+  };
+}
+
+function admitRequest(guards: readonly Guard[], request: Omit<Proposal, "decision">): Rejection | null {
+  for (const { admit } of guards) {
+    const refusal = admit?.(request) ?? null;
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+function checkDecision(guards: readonly Guard[], request: Omit<Proposal, "decision">, ofRule: Decision): Decision {
+  const { world, command, context, registry } = request;
+  let decision = ofRule;
+  if ("rejected" in decision) return explainRefusal(guards, world, command, decision);
+  for (const guard of guards) {
+    if (guard.skipsPlanSteps === true && context.isPlanStep === true) continue;
+    decision = guard.check({ world, command, context, decision, registry });
+    if ("rejected" in decision) return decision;
+  }
+  return decision;
 }
 
 const explainRefusal = (guards: readonly Guard[], world: World, command: Command, ofRule: Rejection): Rejection =>

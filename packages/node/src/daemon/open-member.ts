@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
+import { asError } from "@aether/core/internal/kernel/text/error-text";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { registry } from "@aether/core/internal/registry";
 import { openSnapshots } from "@aether/store/internal/snapshots";
@@ -83,6 +84,7 @@ export async function openMember(
     onFatal: d.fatal,
     onDenied: ({ command: { type }, actor }, { gate }) =>
       d.refusals.note(gate === undefined ? type : `gate ${gate}: ${type}`, `${actor.role}:${actor.name}`, ""),
+    onFailed: (command, error) => d.log.error("command-failed", { command, why: asError(error).stack ?? "" }),
     onRecovered: (why) => d.log.warn("state-rebuilt", { why }),
   });
 }

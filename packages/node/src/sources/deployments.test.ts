@@ -7,16 +7,19 @@ import { ownerships } from "@aether/core/internal/sources/ownership/state";
 import { exportTexts, objectsIn, type Texts } from "@aether/core/internal/sources/testing/files";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { serviceText, Site } from "../delivery/deployments/testing/site.ts";
+import { finish } from "@aether/core/internal/kernel/steps";
 
 it("an owned application is released, scaled and rolled back, and its export changes nothing at any step", async () => {
   const site = new Site();
   const planOf = (texts: Texts, more: object = {}) => {
     const request = { objects: objectsIn(texts, site.world, operator), ...more };
-    const planned = planObjects(registry, site.world, request, {
-      actor: operator,
-      at: site.clock.now(),
-      bits: "0".repeat(32),
-    });
+    const planned = finish(
+      planObjects(registry, site.world, request, {
+        actor: operator,
+        at: site.clock.now(),
+        bits: "0".repeat(32),
+      }),
+    );
     if ("rejected" in planned) throw new Error(planned.message);
     return { ...planned, request };
   };

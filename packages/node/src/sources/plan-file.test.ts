@@ -12,7 +12,7 @@ const logins = new Map<string, string>();
 
 async function plan(text: string, more: Partial<FileRequest> = {}, bench = new ApplyBench(), caller: Identity = operator) {
   const parts = {
-    store: { world: bench.world, applied: 1 },
+    store: { world: bench.world, applied: 1, pinWorld: () => ({ world: bench.world, [Symbol.dispose]: () => undefined }) },
     gateway: { barrier: async () => 1 },
     clock: () => bench.now,
     agents: { ask: async () => [] },

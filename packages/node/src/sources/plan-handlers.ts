@@ -1,6 +1,7 @@
 /** Plans objects on this member's world, and asks the nodes whether the new instances would find room. */
 import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import type { World } from "@aether/core/internal/kernel/world";
 import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import { registry } from "@aether/core/internal/registry";
 import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands } from "@aether/core/internal/sources/apply/fit";
@@ -11,6 +12,7 @@ import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/s
 import { previewStakes, viewerPreviewRefusal } from "@aether/core/internal/sources/apply/preview-stakes";
 import { planForViewer } from "@aether/core/internal/sources/apply/viewer-plan";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
+import { planTurns } from "@aether/store/internal/turns";
 import { readPoint, type OperationDeps } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
@@ -49,7 +51,9 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
     const refusal = mayReadValues(caller) ? null : viewerPreviewRefusal(payload.command);
     if (refusal !== null) return refusal;
     const at = await readPoint(d, "linearizable");
-    return typeof at === "number" ? previewStakes(registry, d.store.world, payload, await asComparing(d, caller)) : at;
+    return typeof at === "number"
+      ? previewStakes(registry, d.store.world, payload, await asComparing(d, d.store.world, caller))
+      : at;
   }),
   scopeReachHandler,
 ];
@@ -62,10 +66,10 @@ export const asOperator = (d: PlanParts, caller: Identity): DecideContext => ({
 });
 
 /** The plan compares wordings as the leader will. The caller's own role decides which secrets it may open for that. */
-async function asComparing(d: PlanParts, caller: Identity): Promise<DecideContext> {
+async function asComparing(d: PlanParts, world: World, caller: Identity): Promise<DecideContext> {
   const context = asOperator(d, caller);
   const keys = await d.secrets.keyring().catch(() => []);
-  return { ...context, unseal: unsealFor(() => keys, d.store.world, { ...context, actor: caller }) };
+  return { ...context, unseal: unsealFor(() => keys, world, { ...context, actor: caller }) };
 }
 
 export async function makePlan(
@@ -73,13 +77,16 @@ export async function makePlan(
   payload: PlanRequest & { readonly fit?: boolean; readonly asViewer?: boolean },
   caller: Identity,
 ): Promise<PlanAnswer | Rejection> {
-  const planned =
+  using pinned = d.store.pinWorld();
+  const { world } = pinned;
+  const steps =
     mayReadValues(caller) && payload.asViewer !== true
-      ? planObjects(registry, d.store.world, payload, await asComparing(d, caller))
-      : planForViewer(registry, d.store.world, payload, asOperator(d, caller));
+      ? planObjects(registry, world, payload, await asComparing(d, world, caller))
+      : planForViewer(registry, world, payload, asOperator(d, caller));
+  const planned = await planTurns.run(steps);
   if ("rejected" in planned) return planned;
   if (payload.fit === false) return { ...planned.plan, fit: { instances: 0, complete: false, waiting: [] } };
-  return withFit(d, planned);
+  return await withFit(d, planned);
 }
 
 export async function withFit(d: PlanParts, { plan, after }: Pick<Planned, "plan" | "after">): Promise<PlanAnswer> {

@@ -10,6 +10,7 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { pinObject, readClusterFacts } from "./pin-object.ts";
+import { finish } from "@aether/core/internal/kernel/steps";
 
 const reference = `example.org/postgres@sha256:${"1".repeat(64)}`;
 const workload = (keys = ""): string => `image = "${reference}"\n${keys}`;
@@ -32,7 +33,7 @@ async function sync(bench: ApplyBench, text: string) {
     (name) => readClusterFacts(bench.world, operator, name),
   );
   const context = { actor: operator, at: bench.now, bits: "0".repeat(32) };
-  const planned = planObjects(registry, bench.world, { objects: [object], replace: true }, context);
+  const planned = finish(planObjects(registry, bench.world, { objects: [object], replace: true }, context));
   if ("rejected" in planned) throw new Error(planned.message);
   expect(planned.plan.faults).toEqual([]);
   bench.apply(planned.events);

@@ -11,7 +11,7 @@ import { blueprint, imageLine } from "@aether/core/internal/sources/scope/testin
 
 const partsOf = (bench: ProposalBench) =>
   ({
-    store: { world: bench.world, applied: 1 },
+    store: { world: bench.world, applied: 1, pinWorld: () => ({ world: bench.world, [Symbol.dispose]: () => undefined }) },
     gateway: { barrier: async () => 1 },
     clock: () => bench.now,
     agents: { ask: async () => [] },

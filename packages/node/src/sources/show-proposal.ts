@@ -5,6 +5,7 @@ import { reject, type DecideContext, type Rejection } from "@aether/core/interna
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { World } from "@aether/core/internal/kernel/world";
+import type { Steps } from "@aether/core/internal/kernel/steps";
 import { registry } from "@aether/core/internal/registry";
 import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
 import type { Planned } from "@aether/core/internal/sources/apply/plan";
@@ -23,11 +24,13 @@ import { summariseProposal, type ProposalShown } from "@aether/core/internal/sou
 import { proposals, type OpenProposal } from "@aether/core/internal/sources/proposal/state";
 import { planRefusal as scopeRefusal } from "@aether/core/internal/sources/scope/command-decisions";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { planTurns } from "@aether/store/internal/turns";
 import { describeChanges, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
 import { asOperator, withFit, type PlanParts } from "./plan-handlers.ts";
 
 export async function showProposal(parts: PlanParts, id: string, caller: Identity): Promise<ProposalShown | Rejection> {
-  const { world } = parts.store;
+  using pinned = parts.store.pinWorld();
+  const { world } = pinned;
   const row = findProposal(world, caller, id);
   if ("rejected" in row) return row;
   const answer = (plan: ProposalShown["plan"], refusal: Rejection | null): ProposalShown => ({
@@ -38,13 +41,14 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   if (row.state !== "open") return answer(null, null);
 
   const context = { ...asOperator(parts, caller), authorScope: row.scope };
-  const planned = planProposal(registry, world, row.request, context);
+  const planned = await planTurns.run(planProposal(registry, world, row.request, context));
   if ("rejected" in planned) return answer(null, planned);
   // Another plan than the proposed one is not shown, because nobody can approve it.
-  const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, parts.clock());
+  const refusal =
+    planRefusal(id, row, planned.plan) ?? (await planTurns.run(authorScopeRefusal(registry, world, id, row, parts.clock())));
   if (refusal !== null) return answer(null, refusal);
 
-  const visible = mayReadValues(caller) ? planned : hidePlan(world, row, planned, context);
+  const visible = mayReadValues(caller) ? planned : await planTurns.run(hidePlan(world, row, planned, context));
   if ("rejected" in visible) return answer(null, visible);
   const plan = await withFit(parts, visible);
   const { changes, fit, stakes, questions } = plan;
@@ -83,15 +87,20 @@ export async function showSubmittedChanges(
   const refusal = scopeRefusal(parts.store.world, caller, row.request);
   if (refusal !== null) return refusal;
   const context = { ...asOperator(parts, { ...caller, name: row.author }), authorScope: row.scope };
-  const planned = planProposal(registry, world, row.request, context);
+  const planned = await planTurns.run(planProposal(registry, world, row.request, context));
   if ("rejected" in planned) return planned;
-  const visible = mayReadValues(caller) ? planned : hidePlan(world, row, planned, context);
+  const visible = mayReadValues(caller) ? planned : await planTurns.run(hidePlan(world, row, planned, context));
   return "rejected" in visible ? visible : { changes: describeChanges(visible.plan) };
 }
 
 /** An operator's proposal tells which values change. A viewer could have made any other to try a guess, so there they are not compared. */
-function hidePlan(world: World, { author, request }: OpenProposal, planned: Planned, context: DecideContext) {
-  if (operatorOf(world, author)?.role !== "operator") return planForViewer(registry, world, request, context);
+function* hidePlan(
+  world: World,
+  { author, request }: OpenProposal,
+  planned: Planned,
+  context: DecideContext,
+): Steps<Omit<Planned, "events"> | Rejection> {
+  if (operatorOf(world, author)?.role !== "operator") return yield* planForViewer(registry, world, request, context);
   return { ...planned, plan: { ...planned.plan, changes: planned.plan.changes.map(hideChange) } };
 }
 

@@ -15,14 +15,17 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { isRewind } from "@aether/core/internal/kernel/time-rewind";
 import { byName, type World } from "@aether/core/internal/kernel/world";
+import { finish, type Steps } from "@aether/core/internal/kernel/steps";
 import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { refuseBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
 import { Broken, invariant } from "@aether/raft/internal/errors";
 import type { Index, Role, Term } from "@aether/raft/internal/types";
+import { eventLoop } from "../timing.ts";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { nounOf } from "./applied-state.ts";
 import { toRejection } from "./consensus-refusal.ts";
+import { DecisionQueue } from "./decision-queue.ts";
 import { EntryTooLarge, encodeEntry } from "./entry-codec.ts";
 import { fingerprintCommand } from "./fingerprint.ts";
 import { InFlight } from "./in-flight.ts";
@@ -56,6 +59,7 @@ export class Decider {
   private readonly overlay: Overlay;
   private readonly flight: InFlight;
   private readonly observations: Observations;
+  private readonly queue: DecisionQueue;
   /** `at` of the last own entry in flight. */
   private at = 0;
   /** Index of the entry in flight whose events expand to further events (`Noun.expand`), 0 when there is none. */
@@ -71,6 +75,7 @@ export class Decider {
       () => this.role.leader,
       () => parts.state().applied.index,
     );
+    this.queue = new DecisionQueue(parts.options.timing ?? eventLoop);
     for (const noun of parts.registry.nouns) for (const type of noun.commands) this.commands.set(type.type, { noun, type });
   }
 
@@ -81,7 +86,7 @@ export class Decider {
 
   /** Callers waiting for an answer. */
   get inFlight(): number {
-    return this.flight.callers + this.observations.callers;
+    return this.flight.callers + this.observations.callers + this.queue.length;
   }
 
   submit(s: Submission, done: Done): void {
@@ -91,9 +96,8 @@ export class Decider {
       done(this.refused(refusal ?? unknownCommand(s.command)));
       return;
     }
-    const fingerprint = s.request === null ? "" : fingerprintCommand(s.command);
-    if (s.request !== null && this.answered(s, fingerprint, done)) return;
-    this.decide(s, known, fingerprint, done);
+    if (this.queue.length === 0 && known.type.decideInSteps === undefined) finish(this.decide(s, known, done));
+    else this.enqueue(s, known, done);
   }
 
   /** Called for each applied entry, in order, after the rows changed. The callers it settles are told by the batch's end. */
@@ -112,6 +116,7 @@ export class Decider {
   settle(): void {
     this.flight.notify();
     this.observations.settle();
+    this.queue.notify();
   }
 
   onRole(role: Role): void {
@@ -146,6 +151,7 @@ export class Decider {
     this.expanding = 0;
     this.flight.orphan();
     this.observations.fail(deposed);
+    this.queue.cancel();
   }
 
   /** Refuses what can be refused without the rules: an unknown or forbidden command, a member that cannot decide now, or a malformed id. */
@@ -212,7 +218,20 @@ export class Decider {
     return true;
   }
 
-  private decide(s: Submission, { noun, type }: KnownCommand, fingerprint: string, done: Done): void {
+  private enqueue(s: Submission, known: KnownCommand, done: Done): void {
+    this.queue.add({
+      steps: this.decide(s, known, done),
+      onCancelled: () => done(this.refused(deposed)),
+      onThrown: (error) => {
+        this.parts.options.onFailed?.(s.command.type, error);
+        done(this.refused(ruleFailed(s.command)));
+      },
+    });
+  }
+
+  private *decide(s: Submission, { noun, type }: KnownCommand, done: Done): Steps<void> {
+    const fingerprint = s.request === null ? "" : fingerprintCommand(s.command);
+    if (s.request !== null && this.answered(s, fingerprint, done)) return;
     // The overlay lacks the rows that an expanding entry will make, so nothing can be decided until that entry is applied.
     if (this.expanding > 0) {
       done(this.refused(expandingNow));
@@ -229,7 +248,9 @@ export class Decider {
     const at = Math.max(clock, this.at, this.parts.state().at);
     const bits = this.parts.options.drawBits();
     const unseal = this.parts.options.unsealFor?.(this.overlay, { actor, at, clock, bits });
-    const decision = type.decide(this.overlay, command, { actor, at, clock, bits, unseal });
+    const context = { actor, at, clock, bits, unseal };
+    const steps = type.decideInSteps?.(this.overlay, command, context);
+    const decision = steps === undefined ? type.decide(this.overlay, command, context) : yield* steps;
     if (isRejection(decision)) {
       if (decision.gate !== undefined) this.parts.options.onDenied?.(s, decision);
       this.observe(this.refused(decision), done);
@@ -387,6 +408,10 @@ const expandingNow = reject(
   "a restore or a migration is being applied, and nothing else is decided until it is",
   "try again shortly",
 );
+
+/** Clients and followers know this reason, and do not send the command again. */
+const ruleFailed = ({ type }: Command): Rejection =>
+  reject("conflict", `${type} failed inside the leader`, "see why: aether node logs, for the leader in aether cluster status");
 
 const unknownCommand = (c: Command): Rejection =>
   reject("invalid", `there is no command ${c.type}`, "see the API document for the commands there are");

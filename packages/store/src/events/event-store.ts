@@ -31,6 +31,7 @@ import type {
   IdRange,
   Listing,
   LogPosition,
+  PinnedWorld,
   StateDigest,
   StoreTiming,
   Submission,
@@ -148,6 +149,10 @@ export class MemberEventStore implements EventStore {
   async barrier(deadlineMs: number): Promise<Index> {
     if (this.port === null) throw new ReadFailed("noLeader");
     return this.port.readBarrier(deadlineMs);
+  }
+
+  pinWorld(): PinnedWorld {
+    return this.state.rows.pin(this.parts.registry.nouns);
   }
 
   list(noun: string, range: IdRange): Promise<Listing> {

@@ -5,6 +5,7 @@ import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { byName, type World } from "@aether/core/internal/kernel/world";
+import { byText } from "@aether/core/internal/kernel/sort-steps";
 import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import * as fc from "fast-check";
@@ -89,6 +90,24 @@ describe("indexes and due times equal a full scan", () => {
         check(planned);
         world.apply(later);
         check(planned);
+      }),
+    );
+  });
+
+  it("in a pinned world, which keeps its rows while the applied ones move on", () => {
+    const rowsOf = (world: World) =>
+      registry.nouns.map((noun) => [world.count(noun), [...world.all(noun)].toSorted((a, b) => byText(a.id, b.id))]);
+    fc.assert(
+      fc.property(changes, changes, (before, later) => {
+        const rows = new Rows(registry.nouns, null);
+        for (const event of before) rows.evolve(nounOf(registry, event), event, contextAt(1));
+        const expected = rowsOf(rows);
+        using pinned = rows.pin(registry.nouns);
+        for (const event of later) {
+          rows.evolve(nounOf(registry, event), event, contextAt(2));
+          expect(rowsOf(pinned.world)).toEqual(expected);
+          check(pinned.world);
+        }
       }),
     );
   });

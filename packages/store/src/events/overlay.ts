@@ -1,4 +1,4 @@
-/** The leader's rows ahead of commit: what its own entries in flight will make of the applied rows. */
+/** The leader's rows ahead of commit: what its own entries in flight will make of the applied rows. Also a pinned world's rows behind them. */
 import { IndexLayer } from "@aether/core/internal/kernel/index-layer";
 import { tableName, byName, type Due, type Stored, type Sums, type Table, type World } from "@aether/core/internal/kernel/world";
 
@@ -110,6 +110,12 @@ export class Overlay implements World {
     row.counts = this.difference(noun, id, row.stored);
     ahead.delta += row.counts;
     this.layer.replace(noun, id, row.stored);
+  }
+
+  /** Call it after the base's row has changed from `before`, to go on showing what was there before its first change. */
+  keep(noun: string, id: string, before: Stored | undefined): void {
+    const kept = this.nouns.get(noun)?.rows.get(id);
+    this.put(noun, id, kept === undefined ? before : kept.stored, 0);
   }
 
   clear(): void {

@@ -10,6 +10,8 @@ import type { Noun } from "@aether/core/internal/kernel/noun";
 import { RowIndexes } from "@aether/core/internal/kernel/row-indexes";
 import { tableName, type Stored, type Table } from "@aether/core/internal/kernel/world";
 import { Broken, invariant } from "@aether/raft/internal/errors";
+import type { PinnedWorld } from "../types.ts";
+import { Overlay } from "./overlay.ts";
 import { RowCells } from "./row-cells.ts";
 import { RowListings } from "./row-listings.ts";
 import { Flag, RowTable } from "./row-table.ts";
@@ -39,6 +41,7 @@ export class Rows extends IndexedWorld {
   private readonly tables = new Map<string, RowTable>();
   /** Only of nouns that were listed. */
   private readonly listed = new Map<RowTable, RowListings>();
+  private readonly pins = new Set<Overlay>();
   private readonly cells = new RowCells();
   private sums: RowSums;
 
@@ -76,6 +79,12 @@ export class Rows extends IndexedWorld {
     return listings;
   }
 
+  pin(tables: readonly Table[]): PinnedWorld {
+    const world = new Overlay(this, tables);
+    this.pins.add(world);
+    return { world, [Symbol.dispose]: () => void this.pins.delete(world) };
+  }
+
   get size(): number {
     return this.sum((table) => table.live);
   }
@@ -110,6 +119,7 @@ export class Rows extends IndexedWorld {
     table.change(row, after);
     if (table.indexed) this.indexes.change(table.noun, id, before, after);
     this.listed.get(table)?.changed(id, before, after);
+    for (const pin of this.pins) pin.keep(table.noun, id, before);
     if (!table.has(row, Flag.dirty)) table.dirty.push(row);
     if (!table.has(row, Flag.stale)) table.stale.push(row);
     table.set(row, Flag.dirty | Flag.stale);

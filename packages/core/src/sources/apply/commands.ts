@@ -8,7 +8,7 @@ import { OnDrift, OwnerName } from "../ownership/events.ts";
 
 const optional = Schema.optionalKey;
 
-/** The leader does nothing else while it plans. */
+/** The leader decides no other command while it plans. */
 export const objectsMax = 5_000;
 
 export const ApplyRequest = Schema.Struct({

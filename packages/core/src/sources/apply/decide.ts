@@ -8,8 +8,8 @@ import type { Plan } from "./shapes.ts";
 
 /** All changes of a plan are one entry. */
 export const applyRule = (registry: () => Registry): CommandType =>
-  ApplyObjects.decidedBy((world, command, context) => {
-    const planned = planObjects(registry(), world, command, context);
+  ApplyObjects.decidedInSteps(function* (world, command, context) {
+    const planned = yield* planObjects(registry(), world, command, context);
     if ("rejected" in planned) return planned;
     const { faults, changes, revision } = planned.plan;
     if (faults[0] !== undefined) return reject(faults[0].reason, faults[0].message, faults[0].hint);

@@ -8,6 +8,7 @@ import { readFiles } from "../file/read.ts";
 import { exportObjects } from "../file/write.ts";
 import { ApplyBench } from "../testing/apply-bench.ts";
 import { planObjects } from "./plan.ts";
+import { finish } from "../../kernel/steps.ts";
 
 const digest = `sha256:${"1".repeat(64)}`;
 const pinned = { image: { reference: `example.org:5000/web@${digest}` } };
@@ -49,7 +50,7 @@ it.each([
   const bench = new ApplyBench();
   const counts = endings.map((ending) => {
     const context = { actor: operator, at: bench.now, bits: "0".repeat(32) };
-    const planned = planObjects(registry, bench.world, { objects: objectsWith(ending), replace: true }, context);
+    const planned = finish(planObjects(registry, bench.world, { objects: objectsWith(ending), replace: true }, context));
     if ("rejected" in planned) throw new Error(planned.message);
     expect(planned.plan.faults).toEqual([]);
     bench.apply(planned.events);

@@ -1,5 +1,6 @@
 /** The owners within a plan: what its owner gains and gives up, and what it changes of other owners' objects. */
 import type { World } from "../../kernel/world.ts";
+import type { Steps } from "../../kernel/steps.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, type Named } from "../object/object.ts";
@@ -11,8 +12,9 @@ import { ApplyObjects, type ApplyRequest } from "./commands.ts";
 import { asNamedNow } from "../object/renames.ts";
 
 /** For a plan without an owner. */
-export function attemptDrift(attempt: Attempt, world: World): void {
+export function* attemptDrift(attempt: Attempt, world: World): Steps<void> {
   for (const change of attempt.changes.filter(({ action }) => action !== "consent")) {
+    yield;
     const spec = change.after ?? change.before;
     const object = { kind: change.kind, name: change.renamedFrom ?? change.name };
     const drift = spec === null ? [] : decideDrift(world, object, spec, { command: ApplyObjects.type });
@@ -34,13 +36,13 @@ function howToTake(object: Named, from: string, to: string): string {
 }
 
 /** `pruned`: what the owner had, and no longer lists. */
-export function attemptOwning(
+export function* attemptOwning(
   attempt: Attempt,
   world: World,
   request: ApplyRequest,
   owner: string,
   pruned: readonly Named[],
-): void {
+): Steps<void> {
   const changed = new Set(attempt.changes.map(idOf));
   const refused = new Set(attempt.faults.map(({ object }) => object));
   const note = (object: Named, action: "own" | "disown"): void => {
@@ -49,6 +51,7 @@ export function attemptOwning(
   };
   const taken: string[] = [];
   for (const object of request.objects.filter((each) => !refused.has(idOf(each)))) {
+    yield;
     const spec = kindNamed(object.kind)?.read(attempt.draft, object.name);
     if (spec === undefined) continue;
     const former = asNamedNow(world, attempt.context.actor, object);

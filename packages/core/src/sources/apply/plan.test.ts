@@ -2,6 +2,8 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { services } from "../../delivery/application/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { finish } from "../../kernel/steps.ts";
+import { forwardingWorld } from "../../kernel/world.ts";
 import { planFleet } from "../../metal/fleet-file/plan.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { registry } from "../../registry.ts";
@@ -54,6 +56,30 @@ describe("an apply", () => {
     expect(bench.world.get(workloads, "web")?.row.spec.tenant).toBe("shop");
     expect(bench.world.count(routings), "routes are only reserved within the plan").toBe(0);
     expect([bench.plan(everyKind), bench.applyFiles(everyKind).events, bench.entries]).toEqual([[], [], 1]);
+  });
+
+  it("is decided with a step for each object, behind the guards too, so that the leader can serve Raft between them", () => {
+    const names = Array.from({ length: 40 }, (_, n) => `app-${n}`);
+    const objects = objectsIn(Object.fromEntries(names.map((name) => [`${name}.toml`, blueprintText(name)])), bench.world);
+    const command = ApplyObjects.of("objects", { objects, revision: "new" });
+    const context = { actor: operator, at: 1, bits: "0".repeat(32) };
+    let reads = 0;
+    const counting = forwardingWorld(() => {
+      reads++;
+      return bench.world;
+    });
+    const rule = registry.command(command.type)!;
+    const steps = rule.decideInSteps!(counting, command, context);
+    let mostReads = 0;
+    let step;
+    do {
+      const before = reads;
+      step = steps.next();
+      mostReads = Math.max(mostReads, reads - before);
+    } while (step.done !== true);
+    expect(mostReads).toBeLessThan(reads / 8);
+    expect(step.value).toEqual(rule.decide(bench.world, command, context));
+    expect(step.value).toHaveProperty("events");
   });
 
   it("writes nothing if one object is refused, and names all that are", () => {
@@ -201,7 +227,7 @@ it("gets no event past the guard of a command", () => {
     command: (type: string) => ({ ...registry.command(type)!, decide: () => forbidden }),
   };
   const request = { objects: objectsIn(everyKind, bench.world, operator) };
-  const planned = planObjects(guarded, bench.world, request, { actor: operator, at: 1, bits: "" });
+  const planned = finish(planObjects(guarded, bench.world, request, { actor: operator, at: 1, bits: "" }));
   expect(planned).toMatchObject({ events: [], plan: { changes: [], faults: { length: 8 } } });
 });
 

@@ -18,6 +18,7 @@ import type { Registry } from "../../kernel/registry.ts";
 import { qualified, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Steps } from "../../kernel/steps.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { hasStakes } from "../../cluster/consent/shapes.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
@@ -59,7 +60,13 @@ const changesBytesMax = entryBytesMax - 16 * 1024;
 const faultsMax = 100;
 const passesMax = 3;
 
-export function planObjects(registry: Registry, world: World, request: PlanRequest, context: DecideContext): Planned | Rejection {
+/** `world` must not change between the steps. */
+export function* planObjects(
+  registry: Registry,
+  world: World,
+  request: PlanRequest,
+  context: DecideContext,
+): Steps<Planned | Rejection> {
   const refusal =
     actorRefusal(world, context) ??
     planRefusal(world, context.actor, request) ??
@@ -70,27 +77,28 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   attempt.draft.apply((request.uploads ?? []).map((digest) => assumeUploaded(digest, context)));
   const owner = request.owner === undefined ? undefined : qualified(request.owner, tenantOf(context.actor));
   attempt.draft.apply((request.secrets ?? []).map((name) => assumeSet(name, context)));
-  const listed = request.objects.filter((object) => admit(attempt, object)).toSorted(inPlanOrder);
+  const listed = yield* listAdmitted(attempt, request.objects);
   const unlisted = findUnlisted(world, request, owner, context);
   const pruned = request.prune === true ? unlisted : [];
   const existing = pruned.filter((object) => isStillOwned(world, object, owner));
 
   // Removals come first, since they free fence devices, and room under limits.
-  attemptRemovals(attempt, existing.filter((object) => !isOfFleet(object)).toReversed());
+  yield* attemptRemovals(attempt, existing.filter((object) => !isOfFleet(object)).toReversed());
   const fleet = attemptFleet(attempt, listed.filter(isOfFleet), existing.filter(isOfFleet), request.rollOut === true);
-  attemptDeclarations(
+  yield* attemptDeclarations(
     attempt,
     world,
     listed.filter((object) => !isOfFleet(object)),
     request,
   );
-  if (owner === undefined) attemptDrift(attempt, world);
-  else attemptOwning(attempt, world, request, owner, pruned);
+  if (owner === undefined) yield* attemptDrift(attempt, world);
+  else yield* attemptOwning(attempt, world, request, owner, pruned);
 
   const { events, warnings, questions, notes } = attempt;
   const changes = attempt.changes.toSorted(inPlanOrder);
   const bytes = Math.max(jsonBytes(events), jsonBytes(withChangedSpecs(request, changes).objects));
   if (bytes > changesBytesMax) attempt.fault(null, tooLarge);
+  yield;
   // The revision of fleet files alone is that of `ApplyFleet`, so either command takes what the other has shown.
   const isFleetAlone = fleet !== undefined && owner === undefined && request.objects.every(isOfFleet);
   const reviewed = [fleet?.revision, changes, warnings, owner, request.onDrift];
@@ -99,9 +107,12 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   const stakes = findStakes({ before: world, after: attempt.draft, touched: touchedBy(registry, events), undeclared });
   const backupLoss = backupLossRefusal(world, context.actor, stakes);
   if (backupLoss !== null) attempt.fault(null, backupLoss);
+  yield;
+  const revision = isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16);
+  yield;
   const deployments = changes.flatMap((change) => change.deployments ?? []);
   const plan = {
-    revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
+    revision,
     changes,
     faults: attempt.faults.slice(0, faultsMax),
     warnings,
@@ -112,6 +123,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
     ...(hasStakes(stakes) && { stakes }),
     ...namesField(attempt.draft, deployments, []),
   };
+  yield;
   return { plan, events, after: attempt.draft };
 }
 
@@ -134,6 +146,15 @@ function validateRequest({ objects, owner, prune, onDrift, takeOver }: PlanReque
   return null;
 }
 
+function* listAdmitted(attempt: Attempt, objects: readonly DeclaredObject[]): Steps<readonly DeclaredObject[]> {
+  const admitted: DeclaredObject[] = [];
+  for (const object of objects) {
+    if (admit(attempt, object)) admitted.push(object);
+    yield;
+  }
+  return admitted.toSorted(inPlanOrder);
+}
+
 /** Whether the caller may name the object at all. One without a spec issues no command, so it is checked here what that would check. */
 function admit(attempt: Attempt, object: DeclaredObject): boolean {
   const isGone = object.spec === undefined && readVisible(attempt.draft, attempt.context.actor, object) === undefined;
@@ -150,7 +171,7 @@ function isStillOwned(world: World, object: Named, owner: string | undefined): b
   return spec !== undefined && (owner === undefined || findOwnership(world, object, spec) !== undefined);
 }
 
-function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
+function* attemptRemovals(attempt: Attempt, objects: readonly Named[]): Steps<void> {
   const removed: string[] = [];
   for (const object of objects) {
     const kind = kindNamed(object.kind);
@@ -161,6 +182,7 @@ function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
     const outcome = attempt.change(kind, object.name, kind.remove(attempt.draft, object.name));
     if ("rejected" in outcome) attempt.fault(object, outcome);
     else removed.push(objectText(object));
+    yield;
   }
   attempt.warnings.push(...listWarning(removed.toReversed(), "this removes"));
 }
@@ -169,7 +191,12 @@ function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
  * An object that is refused is tried again after the others, which may bring what it needs: a volume to read, or a free VLAN. The work ends
  * once the plan is sure to be refused.
  */
-function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: PlanRequest): void {
+function* attemptDeclarations(
+  attempt: Attempt,
+  world: World,
+  objects: readonly DeclaredObject[],
+  request: PlanRequest,
+): Steps<void> {
   const { actor } = attempt.context;
   const { projectSecrets = [], changedSecrets = [], newSecrets = [] } = request;
   const values = { projectSecrets, changedSecrets, newSecrets };
@@ -186,6 +213,7 @@ function attemptDeclarations(attempt: Attempt, world: World, objects: readonly D
       // What is there just so already is no fault, even if its caller could not declare it today.
       else if (!isSameJson(readVisible(world, attempt.context.actor, object), object.spec ?? false))
         refused.push({ object, rejection: outcome });
+      yield;
     }
     const isLast = pass === passesMax || [pending.length, faultsMax].includes(refused.length);
     if (isLast) for (const { object, rejection } of refused) attempt.fault(object, rejection);

@@ -9,6 +9,7 @@ import { assistant, ProposalBench } from "../proposal/testing/proposal-bench.ts"
 import { objectsIn, type Texts } from "../testing/files.ts";
 import { markedFiles } from "../testing/marked-files.ts";
 import { planForViewer } from "./viewer-plan.ts";
+import { finish } from "../../kernel/steps.ts";
 
 const { "fleet.toml": _fleet, ...files } = markedFiles((place) => `marked-${place}`, "app:1");
 const edited = (texts: Texts, from: string, to: string): Texts =>
@@ -23,7 +24,7 @@ function newBench(texts: Texts = files, owner?: string): ProposalBench {
 
 function planAsViewer({ world, now }: ProposalBench, texts: Texts) {
   const context = { actor: { ...assistant, role: "operator" as const }, at: now, bits: "0".repeat(32) };
-  const planned = planForViewer(registry, world, { objects: objectsIn(texts, world, assistant), replace: true }, context);
+  const planned = finish(planForViewer(registry, world, { objects: objectsIn(texts, world, assistant), replace: true }, context));
   return "rejected" in planned ? expect.unreachable(planned.message) : planned.plan;
 }
 

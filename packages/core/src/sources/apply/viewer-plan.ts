@@ -8,6 +8,7 @@ import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import type { DecideContext, Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Steps } from "../../kernel/steps.ts";
 import { hideValue, isHidden, uncomparedMark } from "../../workloads/spec/hidden-values.ts";
 import { asNewValue, hideChange, listPrivateValues, looksAlike, mapPairs, mapRequest } from "../object/hidden-values.ts";
 import { inPlanOrder, readVisible } from "../object/kinds.ts";
@@ -17,22 +18,23 @@ import type { Change } from "./shapes.ts";
 
 const uncomparedNote = "a viewer's plan does not compare hidden values; where one differs, applying it also replaces instances";
 
-export function planForViewer(
+export function* planForViewer(
   registry: Registry,
   world: World,
   request: PlanRequest,
   context: DecideContext,
-): Omit<Planned, "events"> | Rejection {
+): Steps<Omit<Planned, "events"> | Rejection> {
   const withoutGuesses = mapRequest(world, context.actor, request, (pair) =>
     looksAlike(pair) ? pair.present : asNewValue(pair),
   );
-  const planned = planObjects(registry, world, withoutGuesses, context);
+  const planned = yield* planObjects(registry, world, withoutGuesses, context);
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;
 
   const byId = new Map(plan.changes.map((change) => [idOf(change), change]));
   let hasUncompared = false;
   for (const { kind, name, spec } of request.objects) {
+    yield;
     const before = readVisible(world, context.actor, { kind, name });
     const change = byId.get(idOf({ kind, name }));
     const base: Change = change?.after == null ? { kind, name, action: "change", before, after: before } : change;

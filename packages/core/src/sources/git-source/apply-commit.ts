@@ -45,7 +45,7 @@ export function findUnchanged(
 }
 
 export const applyCommitRule = (registry: () => Registry): CommandType =>
-  ApplyGitCommit.decidedBy((world, command, context) => {
+  ApplyGitCommit.decidedInSteps(function* (world, command, context) {
     const spec = world.get(gitSources, command.id)?.row.spec;
     if (spec === undefined || !sees(context.actor, spec.tenant)) return noSource(command.id);
     if (context.actor.name !== actorOf(command.id, spec).name)
@@ -54,7 +54,7 @@ export const applyCommitRule = (registry: () => Registry): CommandType =>
     if ("rejected" in source) return source;
     const isAgain = source.row.applied?.commit.id === command.commit.id;
     if (isAgain && !needsReapply(world, source)) return clearBlocked(source);
-    const planned = planCommit(registry(), world, source, command, context);
+    const planned = yield* planCommit(registry(), world, source, command, context);
     return "plan" in planned ? concludeCommit(world, source, command, planned) : { events: [], answer: planned };
   });
 

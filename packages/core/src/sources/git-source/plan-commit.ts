@@ -6,6 +6,7 @@ import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Steps } from "../../kernel/steps.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
 import { SecretAdopted } from "../../workloads/secret/events.ts";
 import { sealedAt, secrets as secretRows } from "../../workloads/secret/state.ts";
@@ -35,13 +36,13 @@ export const refusedFor = ({ message, hint }: Pick<Rejection, "message" | "hint"
   faults: [{ object: null, path: [], message, hint }],
 });
 
-export function planCommit(
+export function* planCommit(
   registry: Registry,
   world: World,
   source: GitSource,
   command: typeof ApplyGitCommit.Type,
   context: DecideContext,
-): PlannedCommit | RefusedCommit {
+): Steps<PlannedCommit | RefusedCommit> {
   const { spec } = source.row;
   if (command.objects.length + command.secrets.length === 0)
     return refusedFor({ message: "the files declare nothing", hint: "check --path; to remove all, remove the source first" });
@@ -70,7 +71,7 @@ export function planCommit(
   // The plan warns of a certificate whose secret is missing, so it must see the commit's.
   const withSecrets = new DraftWorld(world, registry, context);
   withSecrets.apply(secrets.events);
-  const planned = planObjects(registry, withSecrets, request, context);
+  const planned = yield* planObjects(registry, withSecrets, request, context);
   if ("rejected" in planned) return refusedFor(planned);
   const { plan } = planned;
   if (plan.faults.length > 0) return { faults: plan.faults };

@@ -5,6 +5,7 @@
 import { nothing, reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Steps } from "../../kernel/steps.ts";
 import { ApproveProposal, ExpireProposal, RejectProposal, SubmitProposal } from "./commands.ts";
 import { ProposalApproved, ProposalExpired, ProposalForgotten, ProposalRejected } from "./events.ts";
 import { approverRefusal, authorScopeRefusal, findProposal, planProposal, planRefusal, reviewerRefusal } from "./review.ts";
@@ -12,8 +13,8 @@ import { dueTimeOf, proposals, type OpenProposal } from "./state.ts";
 import { decideSubmission } from "./submit.ts";
 
 export const proposalRules = (registry: () => Registry): readonly CommandType[] => [
-  SubmitProposal.decidedBy((world, command, context) => decideSubmission(registry(), world, command, context)),
-  ApproveProposal.decidedBy((world, { id }, context) => decideApproval(registry(), world, id, context)),
+  SubmitProposal.decidedInSteps((world, command, context) => decideSubmission(registry(), world, command, context)),
+  ApproveProposal.decidedInSteps((world, { id }, context) => decideApproval(registry(), world, id, context)),
   RejectProposal.decidedBy((world, { id, reason = "" }, context) => {
     const row = findOpenProposal(world, id, context);
     if ("rejected" in row) return row;
@@ -27,15 +28,15 @@ export const proposalRules = (registry: () => Registry): readonly CommandType[] 
   }),
 ];
 
-function decideApproval(registry: Registry, world: World, id: string, context: DecideContext): Decision {
+function* decideApproval(registry: Registry, world: World, id: string, context: DecideContext): Steps<Decision> {
   const row = findOpenProposal(world, id, context);
   if ("rejected" in row) return row;
   const planned =
     approverRefusal(world, id, row, context.actor) ??
-    planProposal(registry, world, row.request, { ...context, authorScope: row.scope });
+    (yield* planProposal(registry, world, row.request, { ...context, authorScope: row.scope }));
   if ("rejected" in planned) return planned;
   const approved = ProposalApproved.of(id, { author: row.author, revision: row.revision });
-  const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, context.at);
+  const refusal = planRefusal(id, row, planned.plan) ?? (yield* authorScopeRefusal(registry, world, id, row, context.at));
   return refusal ?? { events: [approved, ...planned.events] };
 }
 

@@ -11,6 +11,7 @@ import { proposals, type OpenProposal, type ProposalRow } from "./state.ts";
 import { OperatorAdded, OperatorRightsSet } from "../../identity/operator/events.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { Registry } from "../../kernel/registry.ts";
+import { finish, type Steps } from "../../kernel/steps.ts";
 import type { ApplyRequest } from "../apply/commands.ts";
 import { planObjects } from "../apply/plan.ts";
 import { keepHidden, mapRequest } from "../object/hidden-values.ts";
@@ -65,7 +66,7 @@ export function planRefusal(id: string, { revision }: ProposalRow, plan: Plan): 
 /** Whether its plan has changed, for an approver with all rights. */
 export function isStale(registry: Registry, world: World, id: string, row: OpenProposal, at: number): boolean {
   const context = { actor: { name: "", role: "operator" }, at, bits: "0".repeat(32), authorScope: row.scope } as const;
-  const planned = planProposal(registry, world, row.request, context);
+  const planned = finish(planProposal(registry, world, row.request, context));
   return !("rejected" in planned) && planRefusal(id, row, planned.plan)?.reason === "stale";
 }
 
@@ -73,13 +74,13 @@ export function isStale(registry: Registry, world: World, id: string, row: OpenP
  * A secret, host or volume may have become another application's since the submission, with no change to the plan. The author's login may
  * have ended, so a stand-in with the same scope plans on a draft.
  */
-export function authorScopeRefusal(
+export function* authorScopeRefusal(
   registry: Registry,
   world: World,
   id: string,
   { scope, request }: OpenProposal,
   at: number,
-): Rejection | null {
+): Steps<Rejection | null> {
   if (scope === undefined) return null;
   const actor: Identity = { name: `author-of-${id}`, role: "operator" };
   const context = { actor, at, bits: "0".repeat(32) };
@@ -88,7 +89,7 @@ export function authorScopeRefusal(
     OperatorAdded.of(actor.name, { role: "operator", issue: 1, until: at, renews: true }),
     OperatorRightsSet.of(actor.name, { scope }),
   ]);
-  const planned = planProposal(registry, draft, request, context);
+  const planned = yield* planProposal(registry, draft, request, context);
   const fault = "rejected" in planned ? planned : planned.plan.faults[0];
   return fault === undefined ? null : stale(id, `its author would now be told "${fault.message}"`);
 }

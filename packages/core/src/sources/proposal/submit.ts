@@ -1,5 +1,5 @@
 /**
- * Whether a proposal is taken. The right and the size come first, because the leader does nothing else while it plans. The plan is made in
+ * Whether a proposal is taken. The right and the size come first, because the leader decides no other command while it plans. The plan is made in
  * the author's name, so that nobody proposes what their scope would not let them apply.
  */
 import { hash } from "node:crypto";
@@ -12,6 +12,7 @@ import { dayMs } from "../../kernel/person.ts";
 import { mayReadValues } from "../../kernel/private-fields.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Stored, World } from "../../kernel/world.ts";
+import type { Steps } from "../../kernel/steps.ts";
 import { issueOf } from "../../maintenance/operation/two-people.ts";
 import type { ApplyRequest } from "../apply/commands.ts";
 import type { Plan } from "../apply/shapes.ts";
@@ -37,12 +38,12 @@ export const proposalLimits = {
 /** The other kinds decide where the members send secrets, or which disks are wiped. An operator writes those. */
 const proposedKinds = new Set(["application", "workload"]);
 
-export function decideSubmission(
+export function* decideSubmission(
   registry: Registry,
   world: World,
   command: typeof SubmitProposal.Type,
   context: DecideContext,
-): Decision {
+): Steps<Decision> {
   const { actor, at, bits } = context;
   const { reason } = command;
   const refusal = proposerRefusal(world, actor) ?? validateSubmission(command.request, reason);
@@ -50,12 +51,12 @@ export function decideSubmission(
 
   const request = { ...command.request, objects: command.request.objects.map(withoutAnswers) };
   const asOperator = { ...context, actor: { ...actor, role: "operator" as const } };
-  const planned = planProposal(registry, world, request, asOperator);
+  const planned = yield* planProposal(registry, world, request, asOperator);
   if ("rejected" in planned) return planned;
   // A viewer's proposal is accepted or refused as if each value that it gives were new. Otherwise the answer would confirm a guess.
   const known = mayReadValues(actor)
     ? planned
-    : planProposal(registry, world, mapRequest(world, actor, request, asNewValue), asOperator);
+    : yield* planProposal(registry, world, mapRequest(world, actor, request, asNewValue), asOperator);
   if ("rejected" in known) return known;
   const planRefusal = validatePlan(known.plan) ?? faultRefusal(planned.plan);
   if (planRefusal !== null) return planRefusal;

@@ -2,6 +2,7 @@
 import type { Choices } from "../../delivery/blueprint/parse.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { finish } from "../../kernel/steps.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { registry } from "../../registry.ts";
 import type { Consent } from "../../cluster/consent/commands.ts";
@@ -35,7 +36,7 @@ export class ApplyBench extends OperationBench {
   /** Throws if the request as a whole is refused. */
   planned(texts: Texts, { as = operator, choices, ...options }: Options = {}): Planned & { readonly request: PlanRequest } {
     const request = { objects: objectsIn(texts, this.world, as, choices), ...options };
-    const planned = planObjects(registry, this.world, request, this.contextOf(as, "0".repeat(32)));
+    const planned = finish(planObjects(registry, this.world, request, this.contextOf(as, "0".repeat(32))));
     if ("rejected" in planned) throw new Error(planned.message);
     return { ...planned, request };
   }

@@ -44,6 +44,7 @@ export interface MemberParts<T extends Transport> {
   /** Ends the process; a failing disk and a broken invariant end here. */
   readonly onFatal: (error: Error) => never;
   readonly onDenied: (s: Submission, r: Rejection) => void;
+  readonly onFailed?: (command: string, error: unknown) => void;
   /** The state folder was damaged and is rebuilt from snapshot and log. */
   readonly onRecovered: (why: string) => void;
 }
@@ -134,6 +135,7 @@ async function openStore(p: MemberParts<Transport>): Promise<EventStore | StateR
     retention: p.retention,
     onFatal: p.onFatal,
     onDenied: p.onDenied,
+    onFailed: p.onFailed,
     onRecovered: p.onRecovered,
   };
   try {

@@ -16,6 +16,7 @@ import type { Table } from "@aether/core/internal/config/toml/file";
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
+import { finish } from "@aether/core/internal/kernel/steps";
 import { registry } from "@aether/core/internal/registry";
 import { planObjects } from "@aether/core/internal/sources/apply/plan";
 import { withPasswordsApart } from "@aether/core/internal/sources/file/password-files";
@@ -74,7 +75,7 @@ export function proposePatch(
   parts: Parts,
 ): Promise<Patch> {
   const context = { actor: actorOf(source.id, source.row.spec), at: nowMs, bits: "0".repeat(32) };
-  const planned = planObjects(registry, world, { objects, owner: `git:${source.id}`, replace: true }, context);
+  const planned = finish(planObjects(registry, world, { objects, owner: `git:${source.id}`, replace: true }, context));
   if ("rejected" in planned) throw new InputFault(planned.message, planned.hint);
   const [fault] = planned.plan.faults;
   if (fault !== undefined) throw new InputFault(fault.message, fault.hint);
