@@ -342,6 +342,7 @@ export const clientRoutes = {
   deployments: {
     list: "GET /v1/deployments",
     get: "GET /v1/deployments/{id}",
+    details: "GET /v1/deployment-details",
     traffic: "GET /v1/deployments/{id}/traffic",
     promote: "POST /v1/deployments/{id}/promote",
     pause: "POST /v1/deployments/{id}/pause",

@@ -47,9 +47,12 @@ function listPaths(route: Route, { ids, moments, commit, since }: Subjects): rea
     ids.map((id) => {
       const path = fillPath(route.path, (parameter) => (parameter === firstParameter && choice) || encodeURIComponent(id));
       if (route.path === "/v1/why") return `${path}?thing=${id}`;
+      if (route.path === "/v1/deployment-details") return `${path}?ids=${encodeURIComponent(id)}`;
       return route.path === "/v1/changes" ? `${path}?from=${since}` : path;
     }),
   );
   const knowsThePast = (route.read ?? route.list ?? route.query?.["at"]) !== undefined;
-  return knowsThePast ? paths.flatMap((path) => [path, ...moments.map((at) => `${path}?at=${at}`)]) : paths;
+  return knowsThePast
+    ? paths.flatMap((path) => [path, ...moments.map((at) => `${path}${path.includes("?") ? "&" : "?"}at=${at}`)])
+    : paths;
 }

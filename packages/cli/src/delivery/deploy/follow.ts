@@ -13,7 +13,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
-import { readDeployment, readService } from "./targets.ts";
+import { readEachDeployment, readService } from "./targets.ts";
 import { instanceLine, nextText, rollbackCommand, stateLine, stuckText } from "./text.ts";
 import { formatUnfitNodes, giveUpIfUnrunnable } from "./unrunnable.ts";
 import { publishedPortLines } from "./published-ports.ts";
@@ -69,7 +69,7 @@ export async function followUntil<A>(
 }
 
 async function followDeployments(following: Following, ids: readonly string[], goal: Goal): Promise<readonly DeploymentShown[]> {
-  const read = () => Promise.all(ids.map((id) => readDeployment(following.connection.api, id)));
+  const read = () => readEachDeployment(following.connection.api, ids);
   if (following.call.switched("detach")) return await read();
   const progressLine = progressLines(following.shell.errIsTerminal);
   const noted = new Set<string>();

@@ -14,7 +14,7 @@ import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { withFailingRequests } from "./failing-requests.ts";
-import { deploymentsNamed, readDeployment, readServices } from "./targets.ts";
+import { deploymentsNamed, readEachDeployment, readServices } from "./targets.ts";
 import { countsText, nextText, stateText, statusText, stuckText } from "./text.ts";
 
 /** `live` is the comparison of the two releases' traffic right now, which is newer than the one in the log. */
@@ -25,7 +25,8 @@ export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
     const isShow = call.command.path.at(-1) === "show";
     const named = await deploymentsNamed(api, call.args["name"]);
-    const read = () => Promise.all(named.map(({ id }) => readStatus(api, id)));
+    const ids = named.map(({ id }) => id);
+    const read = async () => Promise.all((await readEachDeployment(api, ids)).map((each) => withTraffic(api, each)));
     const text = (all: readonly Status[]): string =>
       call.output === "json"
         ? `${JSON.stringify({ deployments: all })}\n`
@@ -57,9 +58,8 @@ async function warnOfServices(api: Api, deployments: readonly { readonly applica
   }
 }
 
-async function readStatus(api: Api, id: string): Promise<Status> {
-  const deployment = await readDeployment(api, id);
-  const traffic = isFinal(deployment.state) ? null : await orNull(clientOf(api).deployments.traffic(id));
+async function withTraffic(api: Api, deployment: DeploymentShown): Promise<Status> {
+  const traffic = isFinal(deployment.state) ? null : await orNull(clientOf(api).deployments.traffic(deployment.id));
   return { ...deployment, live: traffic?.judgement ?? null };
 }
 

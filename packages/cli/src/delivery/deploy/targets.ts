@@ -5,6 +5,7 @@ import { nearest } from "@aether/core/internal/kernel/nearest";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { withConnection } from "../../base/context/connection.ts";
 import { allItems, listRoute, type ListQuery } from "../../base/context/list-items.ts";
+import { nullIfNotFound } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -20,6 +21,21 @@ export const readServices = async (api: Api, query: ListQuery = {}): Promise<rea
 export const readRoutings = (api: Api, query: ListQuery = {}) => allItems(api, routingsRoute, query);
 export const readService = (api: Api, name: string): Promise<ServiceShown> => clientOf(api).applications.get(name);
 export const readDeployment = (api: Api, id: string): Promise<DeploymentShown> => clientOf(api).deployments.get(id);
+
+/** What the route for several deployments takes. */
+const detailsMax = 50;
+
+/** In the order of the ids. */
+export async function readEachDeployment(api: Api, ids: readonly string[]): Promise<readonly DeploymentShown[]> {
+  const shown = new Map<string, DeploymentShown>();
+  for (let from = 0; ids.length > 1 && from < ids.length; from += detailsMax) {
+    const query = { ids: ids.slice(from, from + detailsMax).join(",") };
+    const answer = await clientOf(api).deployments.details({ query }).catch(nullIfNotFound);
+    for (const deployment of answer?.deployments ?? []) shown.set(deployment.id, deployment);
+  }
+  // The answer for a single one says why it is missing. A member that is not upgraded yet has only that route.
+  return Promise.all(ids.map(async (id) => shown.get(id) ?? readDeployment(api, id)));
+}
 
 /** Of one service, or of all. Oldest first. */
 export async function readDeployments(api: Api, service?: string): Promise<readonly DeploymentSummary[]> {

@@ -4,7 +4,7 @@ import { ExpireApplication } from "../copies/commands.ts";
 import * as steering from "../deployment/commands.ts";
 import { Judgement } from "../deployment/canary-analysis.ts";
 import { deployments } from "../deployment/state.ts";
-import type { Command } from "../../kernel/command.ts";
+import { reject, type Command } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { consistency, Count, listQuery, named, nextPage, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -116,6 +116,15 @@ const steeringRoute = (word: string, summary: string, command: { unparsed(id: st
     command: (_world, { params, payload }) => command.unparsed(params.id, payload),
   });
 
+/** A member shows them within one turn of its event loop. */
+const detailsMax = 50;
+
+function findShown(world: World, caller: Identity, id: string, now: number): DeploymentShown | undefined {
+  const service = visibleService(world, caller, serviceOf(id));
+  const deployment = world.get(deployments, id);
+  return service && deployment && showDeployment(world, service, deployment, now);
+}
+
 export const deploymentRoutes = routeGroup("deployments", "Releases on their way, and the last 20 of each service.", {
   list: route({
     ...read,
@@ -140,12 +149,19 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
     params: byId,
     query: consistency,
     success: DeploymentShown,
-    read: (world, { params: { id }, caller, now }) => {
-      const service = visibleService(world, caller, serviceOf(id));
-      const deployment = world.get(deployments, id);
-      return service === undefined || deployment === undefined
-        ? noDeployment(id)
-        : showDeployment(world, service, deployment, now);
+    read: (world, { params: { id }, caller, now }) => findShown(world, caller, id, now) ?? noDeployment(id),
+  }),
+  details: route({
+    ...read,
+    path: "/v1/deployment-details",
+    summary: "Several deployments",
+    description: `\`ids\` has up to ${detailsMax}, with commas between them. Those that do not exist are left out.`,
+    query: { ...consistency, ids: Schema.optionalKey(Schema.String) },
+    success: named("DeploymentDetails", Schema.Struct({ deployments: Schema.Array(DeploymentShown) })),
+    read: (world, { query, caller, now }) => {
+      const ids = query.ids?.split(",") ?? [];
+      if (ids.length > detailsMax) return reject("invalid", `ids has more than ${detailsMax} deployments`, "ask in parts");
+      return { deployments: ids.flatMap((id) => findShown(world, caller, id, now) ?? []) };
     },
   }),
   traffic: route({
