@@ -1,32 +1,28 @@
-/** Everything that a user can ask a cluster, from the declarations of commands and routes, so that nothing is forgotten. */
-import { commands } from "@aether/cli/internal/commands";
+/** Everything that a user can ask a cluster, from the declarations of commands, routes and views, so that nothing is forgotten. */
 import type { CommandSpec } from "@aether/cli/internal/base/terminal/command";
 import { allRoutes } from "@aether/core/internal/api/routes";
+import { viewLines } from "../../packages/node/page/text/views.ts";
 
 /** A command reads if its last word is one of these. */
 const readingWords = new Set(
-  "list show status history health why top logs export events rehearse inventory alerts version".split(" "),
+  "list show status history health why top logs export events rehearse alerts network version".split(" "),
 );
 
-/** What the cluster of measure.ts has, by the kind of name that an argument completes. */
+/** What the cluster of scene.ts has, by the kind of name that an argument completes. */
 const names: Readonly<Record<string, string>> = {
   node: "n1",
-  app: "app-0",
+  app: "shop",
   workload: "db",
   volume: "db.0.data",
   secret: "secret-0",
 };
 
 /** Undefined for a command that changes something, or needs a thing that the cluster lacks. */
-function wordsOf({ path, args, flags }: CommandSpec): readonly string[] | undefined {
+export function readingLineOf({ path, args, flags }: CommandSpec): string | undefined {
   if (!readingWords.has(path.at(-1) ?? "") || flags.some(({ required }) => required === true)) return undefined;
   const values = args.filter(({ optional }) => optional !== true).map(({ completion }) => names[String(completion)]);
-  return values.every((value) => value !== undefined) ? [...path, ...values] : undefined;
+  return values.every((value) => value !== undefined) ? [...path, ...values].join(" ") : undefined;
 }
-
-const visible = commands.filter(({ hidden }) => hidden !== true);
-export const commandLines = visible.map(wordsOf).filter((words) => words !== undefined);
-export const otherCommands = visible.filter((command) => wordsOf(command) === undefined).map(({ path }) => path.join(" "));
 
 /** Streams have no end, and a route with a parameter is timed through its command. */
 export const routePaths = allRoutes
@@ -34,12 +30,19 @@ export const routePaths = allRoutes
   .filter(({ raw, path }) => raw !== "websocket" && raw !== "application/x-ndjson" && !path.includes("{"))
   .map(({ path }) => path);
 
+/** The overview, and the views of the navigation. */
+export const viewNames = ["", ...[...viewLines].flatMap(([name, { group }]) => (group === undefined ? [] : name))];
+
+const text = 'name = "suggested"\ncommand = ["sleep", "9999"]\n';
+
 export const toolCalls: readonly (readonly [string, Record<string, string>])[] = [
   ["health", {}],
   ["list", { kind: "applications" }],
   ["show", { kind: "file", name: "application/app-0" }],
-  ["why", { thing: "app-0" }],
+  ["why", { thing: "shop" }],
   ["logs", { name: "db" }],
-  ["changes", { from: "10m" }],
+  ["changes", { from: "1h" }],
   ["rehearse", {}],
+  ["plan", { text }],
+  ["propose", { text, reason: "bench" }],
 ];
