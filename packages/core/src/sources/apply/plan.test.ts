@@ -60,7 +60,11 @@ describe("an apply", () => {
 
   it("is decided with a step for each object, behind the guards too, so that the leader can serve Raft between them", () => {
     const names = Array.from({ length: 40 }, (_, n) => `app-${n}`);
-    const objects = objectsIn(Object.fromEntries(names.map((name) => [`${name}.toml`, blueprintText(name)])), bench.world, operator);
+    const objects = objectsIn(
+      Object.fromEntries(names.map((name) => [`${name}.toml`, blueprintText(name)])),
+      bench.world,
+      operator,
+    );
     const command = ApplyObjects.of("objects", { objects, revision: "new" });
     const context = { actor: operator, at: 1, bits: "0".repeat(32) };
     let reads = 0;
