@@ -6,11 +6,12 @@ import type { Reader } from "@aether/core/internal/monitoring/changes/keys";
 import type { ChangedThing, Changes } from "@aether/core/internal/monitoring/changes/shapes";
 import { makeUnfolder, nounOf } from "@aether/core/internal/monitoring/why/history";
 import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
 import type { Past } from "../history/past.ts";
 import { readBack, type LogSource } from "./read-back.ts";
 
 interface Parts {
-  readonly store: LogSource;
+  readonly store: LogSource & Pick<EventStore, "pinWorld">;
   readonly registry: Registry;
   readonly past: Pick<Past, "moments" | "worldAt">;
 }
@@ -24,7 +25,9 @@ export async function answerChanges(
   isWanted: () => boolean,
 ): Promise<Changes | Rejection> {
   if (times.from > (times.to ?? Infinity)) return reject("invalid", "the range ends before it begins", "swap --from and --to");
-  const end = await past.moments(times.to === undefined ? {} : { time: times.to });
+  // The present needs no replay of the log.
+  using present = times.to === undefined ? store.pinWorld() : undefined;
+  const end = await past.moments(times.to === undefined ? { index: store.applied } : { time: times.to });
   if ("rejected" in end) return end;
   const isEarlier = times.from < end.oldest.at;
   const start = await past.moments(isEarlier ? { index: end.oldest.index } : { time: times.from });
@@ -37,7 +40,7 @@ export async function answerChanges(
   try {
     const before = await past.worldAt(from.index, isWanted, hold);
     if ("rejected" in before) return before;
-    const after = await past.worldAt(to.index, isWanted, hold);
+    const after = present ?? (await past.worldAt(to.index, isWanted, hold));
     if ("rejected" in after) return after;
     const all = await readTurns.run(compareWorlds(registry.nouns, before.world, after.world, reader));
     const changes = await withAuthors(store, all.slice(0, changesMax), { oldest: from.index + 1, newest: to.index });

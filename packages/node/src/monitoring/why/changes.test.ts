@@ -7,7 +7,7 @@ import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { OneMember } from "@aether/store/internal/events/testing/one-member";
 import { arranged, ok, set } from "@aether/store/internal/events/testing/restoring";
 import { readTurns } from "@aether/store/internal/turns";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { Past } from "../history/past.ts";
 import { answerChanges } from "./answer-changes.ts";
@@ -56,6 +56,18 @@ describe("the changes between two times", () => {
     const changes = [{ noun: "setting", id: "limit", action: "change", keys, last: { index } }];
     expect(await between(15_000, 30_000)).toMatchObject({ to: { index }, isCompacted: false, count: 1, changes });
     expect(await between(30_000, 15_000)).toMatchObject({ reason: "invalid" });
+  });
+
+  it("up to now need no replay of the present, and leave out what is written meanwhile", async () => {
+    const first = await setAt(10_000, "limit", 1);
+    const index = await setAt(20_000, "limit", 2);
+    const worldAt = past.worldAt.bind(past);
+    const replays = vi.spyOn(past, "worldAt").mockImplementation(async (...request) => {
+      await setAt(30_000, "limit", 3);
+      return worldAt(...request);
+    });
+    expect(await between(15_000)).toMatchObject({ to: { index }, changes: [{ keys: [{ before: "1", after: "2" }] }] });
+    expect(replays.mock.calls.map(([replayed]) => replayed)).toEqual([first]);
   });
 
   it("say so if the range begins in the compacted part of the log, and are refused if it ends there", async () => {
