@@ -91,7 +91,7 @@ export const isRejection = (d: Decision): d is Rejection => "rejected" in d;
 /** Reads the thing a command is about; ifVersion has been checked before decide runs. */
 export type Decide<C extends Command> = (world: World, command: C, context: DecideContext) => Decision;
 
-export type DecideInSteps<C extends Command> = (world: World, command: C, context: DecideContext) => Steps<Decision>;
+export type DecideInSteps<C> = (world: World, command: C, context: DecideContext) => Steps<Decision>;
 
 export interface CommandType<C extends Command = Command> {
   readonly type: string;

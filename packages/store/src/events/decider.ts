@@ -20,7 +20,6 @@ import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { refuseBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
 import { Broken, invariant } from "@aether/raft/internal/errors";
 import type { Index, Role, Term } from "@aether/raft/internal/types";
-import { eventLoop } from "../timing.ts";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { nounOf } from "./applied-state.ts";
@@ -75,7 +74,7 @@ export class Decider {
       () => this.role.leader,
       () => parts.state().applied.index,
     );
-    this.queue = new DecisionQueue(parts.options.timing ?? eventLoop);
+    this.queue = new DecisionQueue(parts.options);
     for (const noun of parts.registry.nouns) for (const type of noun.commands) this.commands.set(type.type, { noun, type });
   }
 
@@ -96,8 +95,9 @@ export class Decider {
       done(this.refused(refusal ?? unknownCommand(s.command)));
       return;
     }
-    if (this.queue.length === 0 && known.type.decideInSteps === undefined) finish(this.decide(s, known, done));
-    else this.enqueue(s, known, done);
+    const steps = this.decide(s, known, done);
+    if (this.queue.length === 0 && known.type.decideInSteps === undefined) finish(steps);
+    else this.queue.add({ command: s.command.type, steps, refuse: (rejection) => done(this.refused(rejection)) });
   }
 
   /** Called for each applied entry, in order, after the rows changed. The callers it settles are told by the batch's end. */
@@ -116,7 +116,7 @@ export class Decider {
   settle(): void {
     this.flight.notify();
     this.observations.settle();
-    this.queue.notify();
+    this.queue.refuseCancelled(deposed);
   }
 
   onRole(role: Role): void {
@@ -216,17 +216,6 @@ export class Decider {
     } else if (first !== undefined) this.flight.join(first, done);
     else done(replay(remembered as Remembered));
     return true;
-  }
-
-  private enqueue(s: Submission, known: KnownCommand, done: Done): void {
-    this.queue.add({
-      steps: this.decide(s, known, done),
-      onCancelled: () => done(this.refused(deposed)),
-      onThrown: (error) => {
-        this.parts.options.onFailed?.(s.command.type, error);
-        done(this.refused(ruleFailed(s.command)));
-      },
-    });
   }
 
   private *decide(s: Submission, { noun, type }: KnownCommand, done: Done): Steps<void> {
@@ -408,10 +397,6 @@ const expandingNow = reject(
   "a restore or a migration is being applied, and nothing else is decided until it is",
   "try again shortly",
 );
-
-/** Clients and followers know this reason, and do not send the command again. */
-const ruleFailed = ({ type }: Command): Rejection =>
-  reject("conflict", `${type} failed inside the leader`, "see why: aether node logs, for the leader in aether cluster status");
 
 const unknownCommand = (c: Command): Rejection =>
   reject("invalid", `there is no command ${c.type}`, "see the API document for the commands there are");

@@ -94,10 +94,10 @@ describe("indexes and due times equal a full scan", () => {
     );
   });
 
-  it("in a pinned world, which keeps its rows while the applied ones move on", () => {
+  it("in a pinned world, which keeps its rows while the applied ones move on", async () => {
     const rowsOf = (world: World) =>
       registry.nouns.map((noun) => [world.count(noun), [...world.all(noun)].toSorted((a, b) => byText(a.id, b.id))]);
-    fc.assert(
+    await fc.assert(
       fc.property(changes, changes, (before, later) => {
         const rows = new Rows(registry.nouns, null);
         for (const event of before) rows.evolve(nounOf(registry, event), event, contextAt(1));
