@@ -109,6 +109,12 @@ describe("the gateway", () => {
     expect(t.asked).toHaveLength(0);
   });
 
+  it("waits beyond the deadline for a decision that may take long", async () => {
+    const link: LeaderLink = { submit: (_leader, _submitted, answer) => void setTimeout(answer, 50, done) };
+    const slow = makeGateway({ store: { role: follower } as EventStore, link, now: () => performance.now(), random: () => 0 });
+    expect(await slow.settle(submission("k1"), 1, 60_000)).toEqual(done);
+  });
+
   it("never submits a command whose deadline has passed while it waited for its turn", async () => {
     const { eachClient } = windows.forwarding;
     const unanswered: ((answer: Answer) => void)[] = [];

@@ -37,9 +37,9 @@ export interface Gateway {
   /**
    * Tries until the command is accepted or finally refused, or `deadlineMs` has passed. With a request id it is also tried again after
    * `ambiguous`, because the store answers a repeated id with the first answer. Without one, `ambiguous` is the answer, unless the
-   * command is harmless to repeat.
+   * command is harmless to repeat. A try that has begun in time may take `decisionMs` longer.
    */
-  settle(s: Submission, deadlineMs: number): Promise<Answer>;
+  settle(s: Submission, deadlineMs: number, decisionMs?: number): Promise<Answer>;
   /**
    * A read barrier. Resolves with an index that this member has applied, and that includes everything acknowledged before the call; or with
    * a rejection when no quorum confirms it in time.
@@ -91,12 +91,12 @@ export function makeGateway(o: GatewayOptions): Gateway {
   return {
     turns,
     submit,
-    settle: async (s, deadlineMs) => {
+    settle: async (s, deadlineMs, decisionMs = 0) => {
       const until = o.now() + deadlineMs;
       let pause = pauseMinMs;
       let mayBeDone = false;
       for (;;) {
-        const answer = await submitOnce(s, Math.max(1, until - o.now()));
+        const answer = await submitOnce(s, Math.max(1, until - o.now()) + decisionMs);
         if (answer.ok || !worthAnotherTry(answer.rejection.reason, s)) return answer;
         mayBeDone ||= answer.rejection.reason === "ambiguous";
         const wait = pause * (0.5 + o.random());

@@ -36,6 +36,8 @@ export interface Written {
 }
 
 const readDeadlineMs = 5_000;
+/** A busy leader may plan a large apply for longer than other writes take. `aether apply` waits a minute in all. */
+const longDecisionMs = 40_000;
 
 /** The index a read is answered at. */
 export function readPoint(d: OperationDeps, consistency: Consistency): Promise<number | Rejection> {
@@ -55,7 +57,8 @@ export async function submitCommand(d: OperationDeps, asked: Asked, input: Comma
   if ("rejected" in command) return command as Rejection;
   const request = asked.requestKey === null && isHarmlessToRepeat(command) ? null : buildRequestId(d, asked);
   if (request !== null && "rejected" in request) return request;
-  return written(await d.gateway.settle({ command, actor: asked.caller, request }, writeDeadlineMs));
+  const decisionMs = type.decideInSteps === undefined ? 0 : longDecisionMs;
+  return written(await d.gateway.settle({ command, actor: asked.caller, request }, writeDeadlineMs, decisionMs));
 }
 
 /** For a command that this member issues in its own name. */
