@@ -46,7 +46,7 @@ export class RowIndexes {
     for (const index of indexed.indexes.values()) {
       // `reindex` must come first: `addUp` reads from the ids whether a key still has rows.
       const hasMoved = reindex(index, id, before, after);
-      if (!hasMoved && haveSameSums(index, before, after)) continue;
+      if (index.sumsOf === undefined || (!hasMoved && haveSameSums(index.sumsOf, before, after))) continue;
       addUp(index, id, before, -1);
       addUp(index, id, after, 1);
     }
@@ -93,9 +93,9 @@ export class RowIndexes {
 
 /** Returns whether the keys have changed. */
 function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined, after: Stored | undefined): boolean {
-  const oldKeys = before === undefined ? [] : keysOf(before.row, id);
-  const newKeys = after === undefined ? [] : keysOf(after.row, id);
-  if (oldKeys.length === newKeys.length && oldKeys.every((key, i) => key === newKeys[i])) return false;
+  const oldKeys = before === undefined ? noKeys : keysOf(before.row, id);
+  const newKeys = after === undefined ? noKeys : keysOf(after.row, id);
+  if (areSameKeys(oldKeys, newKeys)) return false;
   for (const key of oldKeys) {
     const found = ids.get(key);
     found?.delete(id);
@@ -109,9 +109,18 @@ function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined,
   return true;
 }
 
+const noKeys: readonly string[] = [];
+
+/** It runs for each index at each change of a row, so it makes no closure. */
+function areSameKeys(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
 /** Most changes of a row are receipts, which keep the very object that holds its numbers. */
-const haveSameSums = ({ sumsOf }: Index, before: Stored | undefined, after: Stored | undefined): boolean =>
-  sumsOf === undefined || (before !== undefined && after !== undefined && sumsOf(before.row) === sumsOf(after.row));
+const haveSameSums = (sumsOf: (row: unknown) => Sums, before: Stored | undefined, after: Stored | undefined): boolean =>
+  before !== undefined && after !== undefined && sumsOf(before.row) === sumsOf(after.row);
 
 /** Adds a row's numbers to the sums of its keys, or subtracts them with `times` = -1. A key without rows loses its sums. */
 function addUp({ keysOf, ids, sumsOf, sums }: Index, id: string, stored: Stored | undefined, times: 1 | -1): void {

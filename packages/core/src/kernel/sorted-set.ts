@@ -13,11 +13,13 @@ export class SortedSet<T> {
   }
 
   add(item: T): void {
-    const [place, offset] = this.#seek((other) => this.#compare(other, item) >= 0);
+    const reached = (other: T): boolean => this.#compare(other, item) >= 0;
+    const place = this.#placeOf(reached);
     const chunk = this.#chunks[place];
     if (chunk === undefined) this.#chunks.push([item]);
-    else if (this.#holds(chunk, offset, item)) return;
     else {
+      const offset = lowerBound(chunk, reached);
+      if (this.#holds(chunk, offset, item)) return;
       chunk.splice(offset, 0, item);
       if (chunk.length > chunkItemsMax) this.#chunks.splice(place + 1, 0, chunk.splice(chunkItemsMax / 2));
     }
@@ -25,9 +27,12 @@ export class SortedSet<T> {
   }
 
   delete(item: T): void {
-    const [place, offset] = this.#seek((other) => this.#compare(other, item) >= 0);
+    const reached = (other: T): boolean => this.#compare(other, item) >= 0;
+    const place = this.#placeOf(reached);
     const chunk = this.#chunks[place];
-    if (chunk === undefined || !this.#holds(chunk, offset, item)) return;
+    if (chunk === undefined) return;
+    const offset = lowerBound(chunk, reached);
+    if (!this.#holds(chunk, offset, item)) return;
     chunk.splice(offset, 1);
     if (chunk.length === 0) this.#chunks.splice(place, 1);
     this.size--;
@@ -40,8 +45,8 @@ export class SortedSet<T> {
 
   /** The first item that has `reached` a bound; all later items must have reached it too. */
   first(reached: (item: T) => boolean): T | undefined {
-    const [place, offset] = this.#seek(reached);
-    return this.#chunks[place]?.[offset];
+    const chunk = this.#chunks[this.#placeOf(reached)];
+    return chunk?.[lowerBound(chunk, reached)];
   }
 
   /** The lowest `count` items, ascending. */
@@ -64,12 +69,13 @@ export class SortedSet<T> {
     for (const chunk of this.#chunks) yield* chunk;
   }
 
-  /** Chunk and offset of {@link first}; the end of the last chunk when there is no such item. */
-  #seek(reached: (item: T) => boolean): readonly [number, number] {
+  /** The position of the chunk that has {@link first}; of the last chunk when there is no such item. */
+  #placeOf(reached: (item: T) => boolean): number {
     const chunks = this.#chunks;
+    // Most sets have one chunk.
+    if (chunks.length <= 1) return 0;
     const found = lowerBound(chunks, (chunk) => reached(chunk.at(-1) as T));
-    const place = Math.min(found, chunks.length - 1);
-    return place < 0 ? [0, 0] : [place, lowerBound(chunks[place] as T[], reached)];
+    return Math.min(found, chunks.length - 1);
   }
 
   #holds(chunk: readonly T[], offset: number, item: T): boolean {
