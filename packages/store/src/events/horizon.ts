@@ -1,6 +1,7 @@
 /**
  * Keeps the log from growing for ever: a snapshot every so many entries or at the log's limit of size, then the log, history and digests
- * behind it go. An entry stays while it is among the newest or is young enough, unless the log is too large.
+ * behind it go. An entry stays while it is among the newest or is young enough, unless the log is too large. While all entries are young
+ * enough no snapshot is made, because the log still has all that one would hold.
  */
 import type { Index, LogView, SnapshotStore } from "@aether/raft/internal/types";
 import type { ConsensusPort, EventStore, EventStoreOptions, LogRetention } from "../types.ts";
@@ -32,6 +33,8 @@ export class Horizon {
   private stopped = false;
   /** After consensus refused a snapshot or a compaction, the index from which to ask again. */
   private notBefore = 0;
+  /** The applied index at which a snapshot was last found to be needless. */
+  private skippedAt = 0;
 
   constructor(parts: HorizonParts) {
     this.parts = parts;
@@ -45,7 +48,7 @@ export class Horizon {
   advanced(): void {
     const { options, snapshots, applied, rows } = this.parts;
     if (this.running !== null || this.stopped || this.port === null || applied() < this.notBefore) return;
-    const behind = applied() - (snapshots.latest()?.id.index ?? 0);
+    const behind = applied() - Math.max(snapshots.latest()?.id.index ?? 0, this.skippedAt);
     const isSnapshotDue = behind >= options.snapshotEveryEntries && behind >= entriesPerRow * rows();
     if (!isSnapshotDue && this.firstWithinLimit() === null) return;
     this.running = this.round(this.port)
@@ -65,12 +68,16 @@ export class Horizon {
   }
 
   private async round(port: ConsensusPort): Promise<void> {
-    const { options, log, disk, retention } = this.parts;
+    const { options, log, disk, retention, applied } = this.parts;
     try {
+      const oldestWanted = retention === undefined ? Infinity : await retention.rules.oldestWanted(retention.store);
+      if (oldestWanted <= log.first() && this.firstWithinLimit() === null) {
+        this.skippedAt = applied();
+        return;
+      }
       const snapshot = await port.snapshot();
       const covered = Math.min(snapshot.id.index, disk.durable.index);
-      let upTo = covered - options.keepEntries;
-      if (retention !== undefined) upTo = Math.min(upTo, (await retention.rules.oldestWanted(retention.store)) - 1);
+      let upTo = Math.min(covered - options.keepEntries, oldestWanted - 1);
       const firstWithinLimit = this.firstWithinLimit();
       if (firstWithinLimit !== null) upTo = Math.max(upTo, Math.min(covered, firstWithinLimit - 1));
       if (upTo >= log.first() && !this.stopped) await port.compact(upTo);

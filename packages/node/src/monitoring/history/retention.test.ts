@@ -4,17 +4,14 @@ import { registry } from "@aether/core/internal/registry";
 import { clusterId, firstMembers, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { OneMember, operator } from "@aether/store/internal/events/testing/one-member";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { keepDefault } from "@aether/core/internal/config/raft-timing";
 import { logRetention } from "./retention.ts";
 
-it("a new cluster keeps the entries of 90 days, however many they are", async () => {
-  const member = await OneMember.start({
-    registry,
-    keepEntries: 2,
-    snapshotEveryEntries: 20,
-    retention: logRetention(() => keepDefault),
-  });
+it("a new cluster keeps the entries of 90 days, however many they are, and makes no snapshot until some may go", async () => {
+  const retention = logRetention(() => keepDefault);
+  const searches = vi.spyOn(retention, "oldestWanted");
+  const member = await OneMember.start({ registry, keepEntries: 2, snapshotEveryEntries: 20, retention });
   onTestFinished(() => member.end());
   member.lead();
   const submit = (command: Command) =>
@@ -36,7 +33,10 @@ it("a new cluster keeps the entries of 90 days, however many they are", async ()
     }
   };
   await passDays(85);
-  await expect.poll(() => member.snapshots.latest()).not.toBeNull();
+  // The log is searched as often as a snapshot is due, and not after each commit.
+  expect(searches.mock.calls.length).toBeGreaterThan(1);
+  expect(searches.mock.calls.length).toBeLessThan(5);
+  expect(member.snapshots.latest()).toBeNull();
   expect(member.log.first()).toBe(1);
   await passDays(115);
   await expect.poll(() => member.log.first()).toBeGreaterThan(20);
