@@ -310,7 +310,7 @@ const offsetA = 0x811c9dc5;
 const offsetB = 0x2f0b4c47;
 
 /** 32-bit FNV-1a over the length and the bytes, signed. It detects members that diverge. Tampering is for the audit chain to detect. */
-function spanHash(bytes: Uint8Array, at: number, end: number, seed: number): number {
+export function spanHash(bytes: Uint8Array, at: number, end: number, seed: number): number {
   let h = Math.imul(seed ^ (end - at), fnvPrime);
   for (let i = at; i < end; i++) h = Math.imul(h ^ (bytes[i] as number), fnvPrime);
   return h;

@@ -124,20 +124,20 @@ export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array): 
   return found;
 }
 
-/** The UTF-8 of each "noun/id" in a pack. Throws RangeError on a cut pack. */
-export function thingsIn(bytes: Uint8Array): readonly Uint8Array[] {
+/** Visits each thing of a pack, with the place of its UTF-8 "noun/id". Throws RangeError on a cut pack. */
+export function walkThings(bytes: Uint8Array, visit: (start: number, end: number) => void): void {
   const reader = new ByteReader(bytes);
-  const things: Uint8Array[] = [];
+  let things = 0;
   while (!reader.done) {
-    if (reader.number() === things.length) {
+    if (reader.number() === things) {
       const length = reader.number();
-      const at = reader.skipTo(reader.at + length);
-      things.push(bytes.subarray(at, at + length));
+      const start = reader.skipTo(reader.at + length);
+      visit(start, start + length);
+      things++;
     }
     // The distance of the event's index.
     reader.number();
   }
-  return things;
 }
 
 function sameBytes(bytes: Uint8Array, at: number, length: number, other: Uint8Array): boolean {

@@ -38,11 +38,11 @@ export class PackList {
   }
 
   /** Notes the things of the pack of history that was added last. */
-  noteThings(things: readonly Uint8Array[]): void {
+  noteThings(pack: Uint8Array): void {
     const number = Math.floor((this.taken + this.size - 1) / packsPerRun);
     const filter = this.filters.get(number) ?? new ThingFilter();
     this.filters.set(number, filter);
-    for (const thing of things) filter.add(thing);
+    filter.addPack(pack);
   }
 
   /** All of them, or those between two positions, lowest first. */

@@ -15,8 +15,9 @@ import { readdir } from "node:fs/promises";
 import { Level } from "level";
 import { orMissing } from "../log/folder.ts";
 import { inspectDatabase } from "../log/leveldb/inspect.ts";
+import { readPages } from "../log/leveldb/pages.ts";
 import { readU64, writeU64 } from "./audit-chain.ts";
-import { Damaged } from "./value-codec.ts";
+import { Damaged, utf8Slice } from "./value-codec.ts";
 
 export type StateOp =
   | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -83,7 +84,7 @@ export const generationRange = (from: number, to: number): Range => ({
 export const rowKey = (noun: string, id: string): Buffer => Buffer.from(`r${noun}\0${id}`);
 
 export function parseRowKey(bare: Uint8Array): readonly [noun: string, id: string] {
-  const text = Buffer.from(bare).toString("utf8", 1);
+  const text = utf8Slice.call(bare, 1, bare.length);
   const cut = text.indexOf("\0");
   return [text.slice(0, cut), text.slice(cut + 1)];
 }
@@ -100,7 +101,6 @@ export function numberKey(kind: "s" | "h" | "c", n: number): Buffer {
 export const keyNumber = (key: Uint8Array): number =>
   readU64(Buffer.from(key.buffer, key.byteOffset, key.byteLength), key.length - 8);
 
-const pageKeys = 1_000;
 /** LevelDB copies what is put into a batch on the calling thread: so many at a time, between which others get their turn. */
 const putsPerStep = 512;
 const bytesPerStep = 4 * 1024 * 1024;
@@ -150,17 +150,9 @@ export async function openLevelDbState(dir: string): Promise<StateDb> {
   });
   await db.open();
   type Snapshot = ReturnType<typeof db.snapshot>;
+  // The iterator is made when the reading begins, since only a reading closes it.
   async function* pages(range: Range, snapshot: Snapshot | undefined): AsyncIterable<readonly Pair[]> {
-    const iterator = db.iterator({ ...range, snapshot, highWaterMarkBytes: 256 * 1024 });
-    try {
-      for (;;) {
-        const page = await iterator.nextv(pageKeys);
-        if (page.length === 0) return;
-        yield page;
-      }
-    } finally {
-      await iterator.close();
-    }
+    yield* readPages(db.iterator({ ...range, snapshot, highWaterMarkBytes: 256 * 1024 }));
   }
   return {
     write: (ops) => writeInSteps(db, ops),

@@ -11,7 +11,7 @@ import type { StoreTiming } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { digestBytes } from "./audit-chain.ts";
 import { FlushBuffer } from "./flush-buffer.ts";
-import { indexesIn, thingsIn } from "./history-index.ts";
+import { indexesIn } from "./history-index.ts";
 import { KnownPacks } from "./known-packs.ts";
 import type { PackRun, Packs } from "./pack-list.ts";
 import type { Rows, TakenRow } from "./rows.ts";
@@ -246,7 +246,7 @@ export class StateDisk {
 
   private pushPack(ops: StateOp[], kind: keyof Packs, first: number, bytes: Uint8Array): void {
     this.packs[kind].add(first, this.pushSealed(ops, numberKey(kind, first), bytes));
-    if (kind === "h") this.packs.h.noteThings(thingsIn(bytes));
+    if (kind === "h") this.packs.h.noteThings(bytes);
   }
 
   /** Forgets at most `max` packs that lie wholly below `floor`, never the newest, and returns the deletions for the database. */

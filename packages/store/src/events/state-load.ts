@@ -4,7 +4,6 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { AppliedState } from "./applied-state.ts";
 import { AuditTrail } from "./audit-chain.ts";
-import { thingsIn } from "./history-index.ts";
 import { Rows } from "./rows.ts";
 import type { RowSums } from "./rows.ts";
 import { Sessions, sessionLimits } from "./sessions.ts";
@@ -65,7 +64,7 @@ export class StateLoader {
   private takePack(kind: keyof Packs, first: number, payload: Uint8Array, crc: number): void {
     try {
       this.packs[kind].add(first, crc);
-      if (kind === "h") this.packs.h.noteThings(thingsIn(payload));
+      if (kind === "h") this.packs.h.noteThings(payload);
       if (kind === "s") this.sessions.restore(first, payload);
     } catch (error) {
       // what breaks a rule here came from the disk or from another member, not from this process

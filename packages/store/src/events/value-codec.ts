@@ -4,6 +4,7 @@
  */
 import { crc32 } from "node:zlib";
 import { Packr, RESET_BUFFER_MODE } from "msgpackr";
+import { asBuffer } from "../log/bytes.ts";
 
 const packr = new Packr({
   useRecords: false,
@@ -75,8 +76,7 @@ export function seal(key: Uint8Array, payload: Uint8Array): Buffer {
 }
 
 /** The CRC a sealed value carries. */
-export const sealOf = (sealed: Uint8Array): number =>
-  Buffer.from(sealed.buffer, sealed.byteOffset, sealed.byteLength).readUInt32BE(sealed.length - crcBytes);
+export const sealOf = (sealed: Uint8Array): number => asBuffer(sealed).readUInt32BE(sealed.length - crcBytes);
 
 /** The payload of a sealed value, as a view. Throws {@link Damaged} when it does not fit its CRC. */
 export function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array {

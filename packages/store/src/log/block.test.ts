@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
+import { mallocVariables } from "@aether/core/internal/kernel/malloc-variables";
 import type { Entry } from "@aether/raft/internal/types";
 import { blockEnd, blockPayloadMax, chainWithin, decodeEntries, encodeBlock, readHead } from "./block.ts";
 import { blockKey, parseBlockKey } from "./keys.ts";
@@ -68,6 +69,12 @@ describe("a block", () => {
     expect((end + 1) * 1012).toBeGreaterThan(blockPayloadMax);
     const large = entriesAfter(prev, [2, 2], blockPayloadMax * 2);
     expect(blockEnd(large, 0)).toBe(1);
+  });
+
+  it("is so small that a daemon's allocator maps no fresh pages for a copy of it", () => {
+    const entries = entriesAfter(prev, Array<number>(1_000).fill(2), 400);
+    const { value } = encodeBlock(entries, 0, blockEnd(entries, 0), prev, 0);
+    expect(value.length).toBeLessThan(Number(mallocVariables["MALLOC_MMAP_THRESHOLD_"]));
   });
 });
 

@@ -7,8 +7,11 @@ import { crc32 } from "node:zlib";
 import { type Entry, type EntryId, type Index, Kind, type Term } from "@aether/raft/internal/types";
 import { asBuffer, putInteger, takeInteger } from "./bytes.ts";
 
-/** Payload at which a block is closed; a single larger entry has a block of its own. */
-export const blockPayloadMax = 256 * 1024;
+/**
+ * Payload at which a block is closed; a single larger entry has a block of its own. It is below the size from which the daemon's allocator
+ * maps fresh pages (core/kernel/malloc-variables.ts), because LevelDB copies a block several times, and again at each start.
+ */
+export const blockPayloadMax = 24 * 1024;
 /** Far above the core's own entry limit: the bound that a damaged length cannot pass. */
 export const entryBytesLimit = 64 * 1024 * 1024;
 
@@ -124,14 +127,25 @@ export function readHead(stored: Uint8Array): Block | BlockFault {
 
 const kinds = new Set<number>(Object.values(Kind));
 
-/**
- * The entries of a block whose CRCs hold; their data are views of its value. Throws RangeError when the payload is not what its head says,
- * or has a kind of entry that this program does not know, since an entry must never be skipped.
- */
+/** The entries of a block whose CRCs hold; their data are views of its value. Throws as {@link walkEntries} does. */
 export function decodeEntries(block: Block): Entry[] {
-  const { head, value } = block;
   const entries: Entry[] = [];
+  walkEntries(block, (index, term, kind, start, end) => {
+    entries.push({ term, index, kind, data: block.value.subarray(start, end) });
+  });
+  return entries;
+}
+
+/** The entry's data lie from `start` to `end` in the block's value. */
+type EntryVisitor = (index: Index, term: Term, kind: Kind, start: number, end: number) => void;
+
+/**
+ * Visits the entries of a block whose CRCs hold, without making an object of each. Throws RangeError when the payload is not what its head
+ * says, or has a kind of entry that this program does not know, since an entry must never be skipped.
+ */
+export function walkEntries({ head, value }: Block, visit: EntryVisitor): void {
   let at = headBytes;
+  let firstTerm: Term | undefined;
   let term = head.prevTerm;
   for (let i = 0; i < head.count; i++) {
     if (at + entryHeadBytes > value.length) throw new RangeError(`block ${head.first} ends inside entry ${head.first + i}`);
@@ -143,13 +157,13 @@ export function decodeEntries(block: Block): Entry[] {
     if (!kinds.has(kind)) throw new RangeError(`entry ${head.first + i} is of kind ${kind}, which this program does not know`);
     if (entryTerm < term) throw new RangeError(`entry ${head.first + i} has term ${entryTerm} after term ${term}`);
     term = entryTerm;
-    entries.push({ term: entryTerm, index: head.first + i, kind: kind as Kind, data: value.subarray(start, start + length) });
+    firstTerm ??= term;
     at = start + length;
+    visit(head.first + i, term, kind as Kind, start, at);
   }
-  if (at !== value.length || term !== head.lastTerm || entries[0]?.term !== head.firstTerm) {
+  if (at !== value.length || term !== head.lastTerm || firstTerm !== head.firstTerm) {
     throw new RangeError(`block ${head.first} does not hold what its head says`);
   }
-  return entries;
 }
 
 /** The chain after `count` entries of the block, by reading its payload. */

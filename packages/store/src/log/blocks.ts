@@ -3,7 +3,7 @@
  * running CRC over all entries: a block's `seed` is its value before the block, and `chain` its value after.
  */
 import type { Entry, EntryId, Index, LogView, Term } from "@aether/raft/internal/types";
-import { type Block, chainWithin, decodeEntries, encodeBlock, readHead } from "./block.ts";
+import { type Block, chainWithin, decodeEntries, encodeBlock, readHead, walkEntries } from "./block.ts";
 import { BlockList, type Known } from "./block-list.ts";
 import { LogDamaged } from "./errors.ts";
 import { blockKey, type Floor } from "./keys.ts";
@@ -109,21 +109,39 @@ export class Blocks implements LogView {
   }
 
   /** Adds a block that is on disk and follows the last entry (or, the very first, one that reaches past the floor). */
-  add(block: Block, entries: readonly Entry[]): void {
-    for (const entry of entries) if (entry.index > this.#floor.id.index) this.#terms.extend(entry.index, entry.term);
+  add(block: Block): void {
+    this.#noteTerms(block);
     this.#put(block);
   }
 
-  /** Adds the block as the newest, and holds it in memory. The caller sees to it that `#terms` has the terms of its entries. */
-  #put(block: Block): void {
-    const { head, value } = block;
+  /**
+   * The same for the blocks that a start finds, before any {@link add}. Their bytes are not held: the whole log would pass through the
+   * cache, and so into V8's old generation. Throws RangeError on entries that this program cannot read.
+   */
+  addFound(block: Block): void {
+    this.#noteTerms(block);
+    this.#list(block);
+  }
+
+  #noteTerms(block: Block): void {
+    walkEntries(block, (index, term) => {
+      if (index > this.#floor.id.index) this.#terms.extend(index, term);
+    });
+  }
+
+  #list({ head, value }: Block): void {
     const last = head.first + head.count - 1;
     this.#known.push({ first: head.first, last, seed: head.seed, chain: head.chain, bytes: value.length });
     this.#last = { term: head.lastTerm, index: last };
     this.#chain = head.chain;
     this.#bytes += value.length;
-    this.#held.set(head.first, block);
-    this.#heldBytes += value.length;
+  }
+
+  /** Adds the block as the newest, and holds it in memory. The caller sees to it that `#terms` has the terms of its entries. */
+  #put(block: Block): void {
+    this.#list(block);
+    this.#held.set(block.head.first, block);
+    this.#heldBytes += block.value.length;
     while (this.#heldBytes > this.#cacheBytes && this.#held.size > 1)
       this.#evict(this.#known.get(this.#known.length - this.#held.size));
   }

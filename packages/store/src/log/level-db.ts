@@ -1,10 +1,10 @@
 /** LevelDB as the log's key-value store, and as the lock on a data folder. */
 import { Level } from "level";
 import { FolderBusy } from "./errors.ts";
+import { readPages } from "./leveldb/pages.ts";
 import type { KeyValue, Op } from "./ports.ts";
 
 const MiB = 1024 * 1024;
-const pageEntries = 64;
 
 const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Error && ((error as { code?: string }).code === code || hasCode(error.cause, code));
@@ -42,6 +42,7 @@ export async function lockFolder(path: string): Promise<FolderLock> {
 
 /**
  * LevelDB as a {@link KeyValue}. Values are packed already, so it compresses nothing; the log keeps its own cache.
+ * Its files keep LevelDB's small default size, because a compaction maps ten of them into memory.
  * Rejects with {@link FolderBusy} when the folder is open elsewhere, and with LevelDB's error on anything else.
  * Without `create`, a folder that holds no database is an error, never an empty one.
  */
@@ -51,8 +52,6 @@ export async function openLevelDb(path: string, options: { readonly create: bool
     valueEncoding: "buffer",
     createIfMissing: options.create,
     compression: false,
-    writeBufferSize: 8 * MiB,
-    maxFileSize: 8 * MiB,
     cacheSize: MiB,
   });
   try {
@@ -63,14 +62,7 @@ export async function openLevelDb(path: string, options: { readonly create: bool
   return {
     batch: (ops, { sync }) => db.batch(ops as (Op & { readonly key: Buffer; readonly value: Buffer })[], { sync }),
     getSync: (key) => db.getSync(key as Buffer),
-    async *pages() {
-      const iterator = db.iterator({ highWaterMarkBytes: MiB, fillCache: false });
-      try {
-        for (let page = await iterator.nextv(pageEntries); page.length > 0; page = await iterator.nextv(pageEntries)) yield page;
-      } finally {
-        await iterator.close();
-      }
-    },
+    pages: () => readPages(db.iterator({ highWaterMarkBytes: MiB, fillCache: false })),
     close: () => db.close(),
   };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { Broken } from "@aether/raft/internal/errors";
 import type { AppendBatch, EntryId, LogStorage } from "@aether/raft/internal/types";
+import { blockPayloadMax } from "./block.ts";
 import { LogFailed } from "./errors.ts";
 import { parseBlockKey, noSnapshot } from "./keys.ts";
 import { startLog } from "./start.ts";
@@ -82,7 +83,8 @@ describe("the log", () => {
   it("splits what is larger than a block", async () => {
     const disk = await freshDisk();
     const log = await open(disk);
-    await log.append([batchOf({ prev: zero, entries: entriesAfter(zero, [1, 1, 1, 1, 1], 100_000), hard: hardState(1) })]);
+    const entries = entriesAfter(zero, [1, 1, 1, 1, 1], Math.floor(0.4 * blockPayloadMax));
+    await log.append([batchOf({ prev: zero, entries, hard: hardState(1) })]);
     const keys = [...disk.values.keys()]
       .map((key) => parseBlockKey(Buffer.from(key, "hex")))
       .filter((first) => first !== undefined);
@@ -137,6 +139,17 @@ describe("the log", () => {
     const { index } = log.view.last();
     expect(log.view.read(index - 20, index + 1, 10_000)).toHaveLength(21);
     expect(() => log.view.read(1, 2, 100)).toThrow(/it is gone/);
+  });
+
+  it("holds none of the entries that a start has checked, but knows their terms", async () => {
+    const disk = await freshDisk();
+    const before = await open(disk);
+    await before.append([batchOf({ prev: zero, entries: entriesAfter(zero, [1, 1, 2]), hard: hardState(2) })]);
+    await before.close();
+    const log = await open(disk);
+    disk.values.clear();
+    expect([1, 2, 3].map((index) => log.view.term(index))).toEqual([1, 1, 2]);
+    expect(() => log.view.read(3, 4, 100)).toThrow(/it is gone/);
   });
 
   it("refuses calls once it is closed", async () => {

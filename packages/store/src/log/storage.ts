@@ -176,7 +176,7 @@ export class DurableLog implements LogStorage {
     if (changesTermOrVote || cuts) await this.#raiseGuard({ term: plan.hard.term, vote: plan.hard.vote, last, chain });
     if (failpoints.at !== null) await failpoints.at("beforeThenSend");
     this.#hard = plan.hard;
-    for (const { block, entries } of packed) this.#blocks.add(block, entries);
+    for (const { block } of packed) this.#blocks.add(block);
     this.#guard.follow(last.index, () => (this.#failure === null ? this.#guardNow() : null));
   }
 
@@ -249,7 +249,6 @@ const deletions = (keys: readonly Buffer[]): Op[] => keys.map((key) => ({ type: 
 
 interface Packed {
   readonly block: Block;
-  readonly entries: readonly Entry[];
   /** The log's end with this block. */
   readonly end: Floor;
 }
@@ -263,7 +262,7 @@ function pack(entries: readonly Entry[], after: Floor): Packed[] {
     const block = encodeBlock(entries, from, to, end.id, end.chain);
     const { first, count, lastTerm, chain } = block.head;
     end = { id: { term: lastTerm, index: first + count - 1 }, chain };
-    packed.push({ block, entries: from === 0 && to === entries.length ? entries : entries.slice(from, to), end });
+    packed.push({ block, end });
     from = to;
   }
   return packed;

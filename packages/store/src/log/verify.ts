@@ -181,14 +181,15 @@ class Reader {
     if (this.#joined) checkNext(blocks, block);
     else checkJoint(floor, block);
     this.#joined = true;
-    blocks.add(block, decodeBlock(block));
+    orForeign(() => blocks.addFound(block));
   }
 }
 
-function decodeBlock(block: Block): ReturnType<typeof decodeEntries> {
+function orForeign<T>(readEntries: () => T): T {
   try {
-    return decodeEntries(block);
+    return readEntries();
   } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
     // The CRCs hold, so a program wrote it like this: one that knows more than we do.
     return foreign(errorText(error));
   }
@@ -202,7 +203,7 @@ function checkJoint(floor: Floor, block: Block): void {
     lost("hole", `entries ${index + 1} to ${head.first - 1} are gone: the log begins with entry ${head.first}`);
   const before = index - head.first + 1;
   const chain = before === 0 ? head.seed : chainWithin(block, before);
-  const termThere = before === 0 ? head.prevTerm : decodeBlock(block)[before - 1]?.term;
+  const termThere = before === 0 ? head.prevTerm : orForeign(() => decodeEntries(block))[before - 1]?.term;
   if (chain !== floor.chain || termThere !== term) lost("chain", `the log does not follow its compaction point, entry ${index}`);
 }
 
