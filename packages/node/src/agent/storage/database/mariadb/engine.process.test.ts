@@ -120,6 +120,43 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     await expect(archive.restore(end)).rejects.toThrow(/could not be replayed.*Can't find record in 'orders'/);
   });
 
+  it("replays all of its own log, although the service has the settings of a replica", async () => {
+    const settings = [
+      "replicate_wild_ignore_table = shop.orders",
+      "loose-replicate-rewrite-db = shop->other",
+      "slave-run-triggers-for-rbr = ENFORCE",
+      "slave_skip_errors = all",
+    ];
+    const archive = await Archive.start({ major, settings });
+    const { source } = archive;
+    await source.sql(`${table} CREATE TABLE shop.audit (id INT);
+      CREATE TRIGGER shop.noted AFTER INSERT ON shop.orders FOR EACH ROW INSERT INTO shop.audit VALUES (NEW.id);`);
+    await archive.copyLog();
+    await archive.backUp();
+    await source.sql(insert(1));
+    await archive.copyLog();
+    const restored = await archive.restore(end);
+    expect(await restored.sql("SELECT COUNT(*) FROM shop.orders; SELECT COUNT(*) FROM shop.audit")).toBe("1\n1");
+
+    await source.sql(`SET sql_log_bin = 0; ${insert(9)} SET sql_log_bin = 1; DELETE FROM shop.orders WHERE id = 9;`);
+    await archive.copyLog();
+    await expect(archive.restore(end)).rejects.toThrow("could not be replayed");
+  });
+
+  it("is hindered as a replica by a named connection, and by a table outside its data folder", async () => {
+    const archive = await Archive.start({ major });
+    const { source } = archive;
+    await source.sql("CHANGE MASTER 'feed' TO MASTER_HOST = 'none'");
+    expect(await mariadb.findObstacle(source.server)).toContain("it is a replica");
+    await source.sql("RESET SLAVE 'feed' ALL");
+    expect(await mariadb.findObstacle(source.server)).toBeNull();
+
+    await source.sql(`${table} CREATE TABLE shop.far (id INT) DATA DIRECTORY = '${source.home}/far';`);
+    expect(await mariadb.findObstacle(source.server)).toContain("DATA DIRECTORY");
+    await source.sql("DROP TABLE shop.far");
+    expect(await mariadb.findObstacle(source.server)).toBeNull();
+  });
+
   it("purges only what is stored, keeps its bound without a repository, and sees each gap", async () => {
     const archive = await Archive.start({ major, environment: { AETHER_WORKLOAD: "shop-db" } });
     const { source } = archive;

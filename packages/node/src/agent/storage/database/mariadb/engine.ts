@@ -58,11 +58,26 @@ async function findObstacle(server: Server): Promise<string | null> {
 
   if (/^10\.[0-5]\./.test(valueOf("version"))) return "this MariaDB is older than 10.6; upgrade it";
   if (valueOf("wsrep_on") === "ON") return "it is a member of a Galera cluster, which a restore of one member would split";
-  if ((await readText(server.folder.onNode, "master.info")) !== undefined)
+  if (await isReplica(server.folder.onNode))
     return "it is a replica, and a base backup would lack its place in the primary's log; back the primary up";
+  if (await hasRemoteTable(server))
+    return "a table has a DATA DIRECTORY, where a restore would not put it; copy it into a table without one, and drop it";
   const isElsewhere = (name: string): boolean => !["", "NULL", ".", "./", valueOf("datadir")].includes(valueOf(name));
   const moved = [...settings.keys()].find((name) => /^(?:innodb|aria)_/.test(name) && isElsewhere(name));
   return moved === undefined
     ? null
     : `${moved} puts files outside the data folder, where a restore would not put them; remove it`;
+}
+
+/** The second file lists the connections that have names. It stays, empty, when the last one is removed. */
+async function isReplica(folder: string): Promise<boolean> {
+  if ((await readText(folder, "master.info")) !== undefined) return true;
+  return ((await readText(folder, "multi-master.info")) ?? "").trim() !== "";
+}
+
+/** Such a table leaves a link file in its database's folder. A restored server would follow it, and not open the restored table. */
+async function hasRemoteTable(server: Server): Promise<boolean> {
+  const listing = await server.exec(["sh", "-c", 'ls "$0"/*/*.isl 2>/dev/null | head -n 1', server.folder.inside]);
+  listing.stdin.end();
+  return (await readOutput(server, listing)).trim() !== "";
 }
