@@ -15,13 +15,15 @@ const oldBesideNew = "the old data beside the new";
 
 /** Call it when the new data is staged, while the instance still runs. The disks of one driver share a pool. */
 export async function refuseSwapWithoutUndo(job: Job): Promise<void> {
-  const { keepAs: name, mustKeep, swap } = job.order;
+  const { keepAs: name, mustKeep, swap, task } = job.order;
   if (name === undefined || mustKeep !== true || swap !== null) return;
   const needed = new Map<string, number>();
   for (const disk of writtenBy(job.order)) {
     const driver = await job.on(disk).driver();
     if (!(await driver.has(disk.volume))) continue;
-    const bytes = (needed.get(disk.driver) ?? 0) + (await measureSwap(job, driver, disk, true));
+    let bytes = (needed.get(disk.driver) ?? 0) + (await measureSwap(job, driver, disk, true));
+    // The stage of single paths gets the other files only when the instance has stopped.
+    if (task.kind === "restore" && task.path !== undefined) bytes += (await driver.measureStagedCopy?.(disk.volume)) ?? 0;
     needed.set(disk.driver, bytes);
     await refuseOverfill(driver, bytes, oldBesideNew).catch((cause: unknown) => {
       noteNotKept(job, name, cause);

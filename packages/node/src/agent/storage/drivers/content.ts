@@ -73,6 +73,8 @@ export interface VolumeContent {
    * `withNewSnapshot`, here and above: one more snapshot is yet to be taken.
    */
   measureSwap?(id: string, withNewSnapshot?: boolean): Promise<number>;
+  /** What it costs the pool, with the swap, to copy the present data into the stage. Only a driver whose swap copies files tells it. */
+  measureStagedCopy?(id: string): Promise<number>;
   /** Rejects if something is mounted in the volume that keeps its data from being replaced. */
   refuseMounts?(id: string): Promise<void>;
   /** Renames the volume with its snapshots, if it is there. No task may run with it. */

@@ -157,6 +157,11 @@ it.each([
   await expect(rollBack(job as unknown as Job, name)).rejects.toThrow(end);
 });
 
+it("a copy of the present data into the draft counts twice, because the swap copies it back", async () => {
+  const { driver } = fakeZfs(`"get -H -p -o value referenced tank/vm") echo 300 ;;`);
+  expect(await driver.measureStagedCopy("vm")).toBe(600);
+});
+
 it("a rollback's copy ends when the room does, and leaves only the volume", async () => {
   const { driver } = withSnapshots(900);
   await expect(driver.rollBack("vm", "old", () => Promise.reject(new Error("no room")))).rejects.toThrow("no room");

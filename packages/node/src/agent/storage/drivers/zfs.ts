@@ -227,6 +227,11 @@ export class ZfsDriver implements DiskDriver {
     return (await this.snapshotsOf(dataset)).length === 0 ? 0 : measureOverwrite(dataset, draft);
   }
 
+  /** The draft gets the data once, and the volume once more from the draft. */
+  async measureStagedCopy(id: string): Promise<number> {
+    return 2 * Number(await property("referenced", this.datasetOf(id)));
+  }
+
   async destroy(dataset: string): Promise<void> {
     if (!(await this.#exists(dataset))) return;
     if (await hasClones(dataset)) await rename(dataset, `${this.#parent}/${retiredPrefix}${randomUUID()}`);
