@@ -1,6 +1,6 @@
 /** Runs the machine's `git` for one source. It reads no configuration of the machine, asks nobody, and runs no hook. */
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtempDisposable, rm, writeFile } from "node:fs/promises";
 import { setPriority } from "node:os";
 import { join } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
@@ -125,8 +125,8 @@ function explain(errorOutput: string): string {
 }
 
 /**
- * `use` gets the environment that reaches this source's remote, and no other kind of remote. ssh takes its key only from a file, which
- * lies in `folder` meanwhile.
+ * `use` gets the environment that reaches this source's remote, and no other kind of remote. The server's keys or its authority lie
+ * in `folder` meanwhile.
  */
 export async function withAccess<T>(
   { url, ca, user = "aether", token, sshKey, knownHosts = "" }: SourceSpec,
@@ -136,16 +136,18 @@ export async function withAccess<T>(
 ): Promise<T> {
   const secret = (reference: string): Promise<string> =>
     lookUp(reference).catch((error: Error) => Promise.reject(new GitFault(error.message)));
-  const write = async (name: string, text: string): Promise<string> => {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
+  const write = async (name: string, text: string, into = folder): Promise<string> => {
+    await mkdir(into, { recursive: true, mode: 0o700 });
     // ssh refuses a key with CRLF, or without its last line feed.
-    await writeFile(join(folder, name), `${text.replaceAll("\r", "").trim()}\n`, { mode: 0o600 });
-    return join(folder, name);
+    await writeFile(join(into, name), `${text.replaceAll("\r", "").trim()}\n`, { mode: 0o600 });
+    return join(into, name);
   };
   try {
     if (transportOf(url) === "file") return await use({ GIT_ALLOW_PROTOCOL: "file" });
     if (transportOf(url) === "ssh") {
-      const key = await write("key", await secret(sshKey ?? ""));
+      // ssh takes its key only from a file. A disk would keep that file after a crash, and its blocks after any deletion.
+      await using memory = await mkdtempDisposable("/dev/shm/aether-git-");
+      const key = await write("key", await secret(sshKey ?? ""), memory.path);
       const hosts = await write("known_hosts", knownHosts);
       const options = [`IdentityFile="${key}"`, `UserKnownHostsFile="${hosts}"`].map((each) => each.replaceAll("%", "%%"));
       const words = [...options, ...sshOptions].map((each) => `-o ${quoted(each)}`).join(" ");
