@@ -68,6 +68,28 @@ describe("a folder", () => {
     expect((await listed(folder)).join(" ")).toBe(".env.example A.LOG lib lib/build lib/build/x lib/keep.log lib/tmp lib/tmp/c");
   });
 
+  const privateKey = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
+
+  it.each([
+    ["secrets/tls.key", privateKey],
+    ["account.json", JSON.stringify({ private_key: privateKey })],
+    ["production.env", "PASSWORD=hunter2"],
+    [".pgpass", "*:*:*:*:hunter2"],
+  ])("is refused while it has %s, which git ignores", async (path, content) => {
+    const folder = folderOf({ "app.py": "pass", [path]: content, ".gitignore": path });
+    sh("git init -q", folder);
+    await expect(packed(folder)).rejects.toThrow(`git ignores ${path}, which holds a secret`);
+    writeFileSync(join(folder, ".aetherignore"), path);
+    expect(await listed(folder)).not.toContain(path);
+  });
+
+  it("keeps what git ignores if that is no secret or a library's, and a key that git would commit", async () => {
+    const files = { "dist/ca.pem": "-----BEGIN CERTIFICATE-----", "node_modules/a/test.key": privateKey, "test.key": privateKey };
+    const folder = folderOf({ ...files, ".gitignore": "dist\nnode_modules" });
+    sh("git init -q", folder);
+    expect(await listed(folder)).toEqual(expect.arrayContaining(Object.keys(files)));
+  });
+
   it("is named as the folder is", () => {
     expect(tagOfFile("api.folder.tar")).toEqual({ name: "api", version: undefined });
   });
