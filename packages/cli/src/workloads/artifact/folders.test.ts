@@ -90,6 +90,15 @@ describe("a folder", () => {
     expect(await listed(folder)).toEqual(expect.arrayContaining(Object.keys(files)));
   });
 
+  it("keeps a key of a submodule, and has only what git would commit when it is packed as a commit", async () => {
+    const folder = folderOf({ "app.py": "pass", "lib/test.key": privateKey, "a.pyc": "x", ".gitignore": "*.pyc" });
+    sh("git init -q; git -C lib init -q", folder);
+    expect(await listed(folder)).toEqual(expect.arrayContaining(["lib/test.key", "a.pyc"]));
+    const committed = await withPackedFolder(folder, async (_file, entries) => entries.map(({ path }) => path), true);
+    expect(committed).toContain("app.py");
+    expect(committed).not.toContain("a.pyc");
+  });
+
   it("is named as the folder is", () => {
     expect(tagOfFile("api.folder.tar")).toEqual({ name: "api", version: undefined });
   });

@@ -29,13 +29,12 @@ export async function withPackedFolder<T>(folder: string, use: UsePacked<T>, asC
 
 /** `.gitignore` also names what a build makes, so it cannot decide what is packed. But a secret that it names must reach no viewer. */
 async function refuseIgnoredSecrets(folder: string, entries: readonly Entry[]): Promise<void> {
-  const secrets = entries.filter((entry) => holdsSecret(folder, entry));
+  const secrets = entries.filter((entry) => holdsSecret(folder, entry)).map(({ path }) => path);
   if (secrets.length === 0) return;
-  const committable = await listCommittable(folder);
-  const ignored = secrets.find(({ path }) => committable?.has(path) === false);
+  const [ignored] = (await listByGit(folder, ["--others", "--ignored", "--", ...secrets])) ?? [];
   if (ignored === undefined) return;
   throw new InputFault(
-    `cannot pack ${folder}: git ignores ${ignored.path}, which holds a secret, and the cluster's viewers could read it`,
+    `cannot pack ${folder}: git ignores ${ignored}, which holds a secret, and the cluster's viewers could read it`,
     `name it in ${join(folder, ignoreFile)}; if the workload needs it, store it with aether secret set`,
   );
 }
@@ -52,16 +51,19 @@ function holdsSecret(folder: string, { path, type, bytes }: Entry): boolean {
  * git.
  */
 export async function listCommittable(folder: string): Promise<ReadonlySet<string> | undefined> {
-  const words = ["-c", "core.fsmonitor=false", "ls-files", "-z", "--cached", "--others", "--exclude-standard"];
-  const listed = await runToEnd("git", words, { cwd: folder, maxBuffer: 2 ** 28, timeout: 60_000 });
-  if (listed.error !== null) return undefined;
+  const listed = await listByGit(folder, ["--cached", "--others"]);
+  if (listed === undefined) return undefined;
   const paths = new Set<string>();
   // git still lists a tracked file that has been deleted, and its folder may be empty now.
-  for (const file of listed.stdout
-    .split("\0")
-    .filter((each) => each !== "" && lstatSync(join(folder, each), { throwIfNoEntry: false }))) {
+  for (const file of listed.filter((each) => lstatSync(join(folder, each), { throwIfNoEntry: false }))) {
     const parts = file.split("/");
     for (let length = 1; length <= parts.length; length++) paths.add(parts.slice(0, length).join("/"));
   }
   return paths;
+}
+
+async function listByGit(folder: string, options: readonly string[]): Promise<readonly string[] | undefined> {
+  const words = ["-c", "core.fsmonitor=false", "--literal-pathspecs", "ls-files", "-z", "--exclude-standard", ...options];
+  const listed = await runToEnd("git", words, { cwd: folder, maxBuffer: 2 ** 28, timeout: 60_000 });
+  return listed.error === null ? listed.stdout.split("\0").filter((each) => each !== "") : undefined;
 }
