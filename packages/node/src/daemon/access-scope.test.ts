@@ -114,7 +114,7 @@ describe("a member", { timeout: 240_000 }, () => {
     const fixed: Record<string, string> = { kind: "application", noun: "workload" };
     return [name, `${name}-web`, `${name}-web.1`, `${name}-web.0.data`, `${name}/key`].map((id) => {
       const filled = fillPath(path, (parameter) => fixed[parameter] ?? id);
-      return `${filled}?names=${id}&placements=${id}${path === "/v1/why" ? `&thing=${id}` : ""}`;
+      return `${filled}?names=${id}&ids=${id}&placements=${id}${path === "/v1/why" ? `&thing=${id}` : ""}`;
     });
   }
 

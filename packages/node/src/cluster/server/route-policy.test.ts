@@ -56,7 +56,7 @@ describe("role × route", () => {
         "vmBackups: get; volumeBackups: list get jobs job; applicationBackups: list snapshots jobs; " +
         "services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
-        "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
+        "applications: list get; scaling: get model; deployments: list get details traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "privateNetwork: refusals; vmRoutes: get; applicationCopies: get; databases: list get; " +
         "passwordChanges: get ofSecret; " +
@@ -77,7 +77,7 @@ describe("role × route", () => {
         "stops: stopApplication startApplication restartApplication stopService startService restartService " +
         "stopInstance restartInstance startInstance; " +
         "renames: application service; " +
-        "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
+        "deployments: list get details traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; " +

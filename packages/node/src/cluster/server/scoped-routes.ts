@@ -19,7 +19,7 @@ const scopedRouteKeys: Readonly<Record<string, readonly string[]>> = {
   dashboard: ["link", "end", "tunnel"],
   databases: ["list", "get"],
   passwordChanges: ["get", "ofSecret", "begin"],
-  deployments: ["list", "get", "traffic", "promote", "pause", "resume", "rollback", "complete"],
+  deployments: ["list", "get", "details", "traffic", "promote", "pause", "resume", "rollback", "complete"],
   entrances: ["list"],
   feeds: ["events"],
   files: ["ofObject", "plan", "schema"],
