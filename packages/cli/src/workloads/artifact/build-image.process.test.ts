@@ -59,7 +59,7 @@ describe.skipIf(!hasSmallEngines())("with real engines", { timeout: 120_000 }, (
       });
       for (const store of [podmanImages, dockerImages]) {
         const id = await store.load(first, folder, new AbortController().signal);
-        expect([await store.processorOf(id), await store.stopSignalOf(id)]).toEqual(["amd64", "SIGINT"]);
+        expect(await store.describe(id)).toMatchObject({ processor: "amd64", config: { StopSignal: "SIGINT" } });
       }
     },
   );

@@ -11,7 +11,7 @@ export interface Engine {
   /** Makes the task's networks, or says why it cannot have them. */
   prepare(task: Task): Promise<void>;
   /** Replaces the task's container by a new one with the same files, and runs that under the launcher. Resolves when that has had a process. */
-  run(task: Task, inputs: Inputs, imageId: string): Promise<void>;
+  run(task: Task, inputs: Inputs, origin: Origin): Promise<void>;
   /** The launcher's observation, completed. */
   observe(task: Task, seen: Observation): Promise<Observation>;
   /** The container's first process, while the launcher runs the task. */
@@ -38,6 +38,30 @@ export interface Engine {
   remove(task: Task): Promise<void>;
 }
 
+/** What a new container is made from. */
+export interface Origin {
+  readonly image: Image;
+  /** False: no earlier container can have files for it, so the engine is not asked for one. */
+  readonly mayHaveKeptFiles: boolean;
+}
+
+/** As both engines describe it. */
+export interface Image {
+  readonly id: string;
+  /** As "amd64". */
+  readonly processor: string;
+  readonly config: ImageConfig;
+}
+
+export interface ImageConfig {
+  readonly User?: string;
+  readonly Env?: readonly string[] | null;
+  readonly Entrypoint?: readonly string[] | null;
+  readonly Cmd?: readonly string[] | null;
+  readonly Volumes?: object | null;
+  readonly StopSignal?: string;
+}
+
 /** An id is 64 hexadecimal digits. */
 export interface ImageStore {
   /** In the agent's data folder, for the records of images.ts. */
@@ -52,12 +76,7 @@ export interface ImageStore {
   /** It must prove that the login may read the image, also if the store has it already. */
   pull(reference: string, login: RegistryLogin | null, place: Pick<Task, "folder">, signal: AbortSignal): Promise<string>;
   has(id: string): Promise<boolean>;
-  /** The paths of its VOLUME instructions. */
-  volumesOf(id: string): Promise<readonly string[]>;
-  /** As "amd64". */
-  processorOf(id: string): Promise<string>;
-  /** Its STOPSIGNAL as it was written. Empty if it has none. */
-  stopSignalOf(id: string): Promise<string>;
+  describe(id: string): Promise<Image>;
   /** Rejects while a container has the image, also one that has exited. */
   remove(id: string): Promise<void>;
 }

@@ -11,7 +11,7 @@ import { loginPath, type RegistryLogin } from "@aether/core/internal/workloads/s
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import type { ImageUser, ReadLogin } from "../runtime.ts";
 import { failureMessage } from "../tool.ts";
-import type { ImageStore } from "./engine.ts";
+import type { Image, ImageStore } from "./engine.ts";
 import { podmanImages } from "./podman-images.ts";
 
 /** An unused image is kept this long, because an update or a scheduled job may need it again. */
@@ -29,6 +29,8 @@ export class Images {
   readonly #store: ImageStore;
   readonly #readLogin: ReadLogin;
   readonly #loading = new Map<string, Promise<string>>();
+  /** An id is the hash of an image's configuration, so a description holds for good. */
+  readonly #described = new Map<string, Image>();
 
   constructor(dataDir: string, store = podmanImages, readLogin: ReadLogin = async () => null) {
     this.#folder = join(dataDir, store.folder);
@@ -48,6 +50,18 @@ export class Images {
     const loading = this.#load(task, signal).finally(() => this.#loading.delete(file));
     this.#loading.set(file, loading);
     return loading;
+  }
+
+  /** As `idOf`. The engine is asked once for each image, because each call of podman delays a start. */
+  async describe(task: ImageUser, signal?: AbortSignal): Promise<Image> {
+    const id = await this.idOf(task, signal);
+    const loadAgainIfGone = async (failure: unknown): Promise<Image> => {
+      if (!(await this.forgetIfGone(task))) throw failure;
+      return this.#store.describe(await this.idOf(task, signal));
+    };
+    const image = this.#described.get(id) ?? (await this.#store.describe(id).catch(loadAgainIfGone));
+    this.#described.set(image.id, image);
+    return image;
   }
 
   async touch(task: ImageUser): Promise<void> {
@@ -74,6 +88,7 @@ export class Images {
       const known = recordIn(file);
       const isLast = known !== null && this.#recordsOf(known.id).length === 1;
       if (isLast && known.isOurs && (await failureMessage(this.#store.remove(known.id))) !== null) continue;
+      if (isLast) this.#described.delete(known.id);
       await rm(file, { force: true });
     }
   }

@@ -5,13 +5,12 @@ import { textIn } from "@aether/system/internal/read-or-empty";
 import { listNameservers } from "../own-interface.ts";
 import type { Task } from "../runtime.ts";
 import { listDefaultCapabilities } from "./defaults.ts";
-import { bindOption, podman } from "./podman.ts";
+import type { Image } from "./engine.ts";
+import { bindOption } from "./podman.ts";
 
 const sharedMemoryBytes = 64 * 2 ** 20;
-/** By an image's id. */
-const imageUsers = new Map<string, string>();
 
-export async function dockerDefaultOptions(task: Task, imageId: string, runFolder: string): Promise<readonly string[]> {
+export async function dockerDefaultOptions(task: Task, image: Image, runFolder: string): Promise<readonly string[]> {
   if (task.template.container?.peerGroup === undefined) return [];
   // By this file many programs tell that they run in a container.
   const source = join(runFolder, "dockerenv");
@@ -20,17 +19,14 @@ export async function dockerDefaultOptions(task: Task, imageId: string, runFolde
     bindOption({ source, path: "/.dockerenv", isReadOnly: true, isPrivate: true, isGiven: false }),
     `--shm-size=${sharedMemoryBytes}`,
     ...listSearchDomains(task).map((domain) => `--dns-search=${domain}`),
-    ...(await listCapabilities(task, imageId)).map((name) => `--cap-add=${name}`),
+    ...listCapabilities(task, image).map((name) => `--cap-add=${name}`),
   ];
 }
 
 /** Under Docker only root has a container's capabilities. podman would give an added one to any user. */
-async function listCapabilities(task: Task, imageId: string): Promise<readonly string[]> {
-  const capabilities = listDefaultCapabilities(task);
-  if (capabilities.length === 0) return [];
-  const imageUser = imageUsers.get(imageId) ?? (await podman("image", "inspect", "--format={{.Config.User}}", imageId));
-  imageUsers.set(imageId, imageUser);
-  return /^(?:root|0|)(?::|$)/.test(task.template.user ?? imageUser) ? capabilities : [];
+function listCapabilities(task: Task, { config }: Image): readonly string[] {
+  const user = task.template.user ?? config.User ?? "";
+  return /^(?:root|0|)(?::|$)/.test(user) ? listDefaultCapabilities(task) : [];
 }
 
 /** The node's. Docker keeps them, and podman drops them when it is given DNS servers. podman refuses what is no plain name. */

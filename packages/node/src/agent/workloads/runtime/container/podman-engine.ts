@@ -1,4 +1,4 @@
-/** podman: `podman start --attach` in the foreground, with the container below the task's cgroup. */
+/** podman: `podman run` or `podman start --attach` in the foreground, with the container below the task's cgroup. */
 import { hash } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import type { Inputs, Observation, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
 import { failureMessage, ifNotInstalled, runTool, toolEnvironment } from "../tool.ts";
 import { dockerDefaultOptions } from "./podman-as-docker.ts";
-import { startMsMax, type Engine } from "./engine.ts";
+import { startMsMax, type Engine, type Origin } from "./engine.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { natName, Networks } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
@@ -69,15 +69,15 @@ export class PodmanEngine implements Engine {
     if (task.isOffline !== true) await this.#networks.options(task);
   }
 
-  async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
+  async run(task: Task, inputs: Inputs, { image, mayHaveKeptFiles }: Origin): Promise<void> {
     const namespace = task.network?.namespace;
     if (namespace !== undefined) await inputs.joinNetwork?.({ kind: "veth" });
     const options = [
       ...(await this.#networkOptions(task)),
       ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
       ...taskOptions(task, inputs),
-      ...(await workingFolderOptions(task, inputs, imageId)),
-      ...(await dockerDefaultOptions(task, imageId, this.#launcher.runFolder(task))),
+      ...(await workingFolderOptions(task, inputs, image.id)),
+      ...(await dockerDefaultOptions(task, image, this.#launcher.runFolder(task))),
       ...(await levelOptions(task)),
       ...(await bindEngineSocket(task, "podman")).map(bindOption),
     ];
@@ -85,11 +85,12 @@ export class PodmanEngine implements Engine {
       setCpuWeight(cgroups, precedenceOf(task.template).cpuWeight);
       if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups });
     };
-    await this.#create(task, limitsOf(task.template), [...options, imageId, ...taskArguments(task, inputs)]);
-    await takeKeptFiles(this.containers, task);
-    // At the start podman writes all variables into the container's bundle folder, so that folder moves into memory.
-    if (hasSecretVariables(task)) await moveBundle(task, join(this.#launcher.runFolder(task), "bundle"));
-    await this.#launch(task, ["podman", "start", "--attach", containerName(task)], prepareCgroups);
+    const words = this.#containerWords(task, limitsOf(task.template), [...options, image.id, ...taskArguments(task, inputs)]);
+    // One call is quicker than two. But its command line would show an argument's secret for as long as the container runs.
+    const needsCreation = mayHaveKeptFiles || hasSecretVariables(task) || inputs.secrets !== undefined;
+    if (needsCreation) await this.#create(task, words, mayHaveKeptFiles);
+    const command = needsCreation ? ["start", "--attach", containerName(task)] : ["run", ...words];
+    await this.#launch(task, ["podman", ...command], prepareCgroups);
     if (process.getuid?.() !== 0 || namespace !== undefined) return;
     await amendNetavark();
   }
@@ -157,12 +158,14 @@ export class PodmanEngine implements Engine {
     return [...options, ...limitOptions(this.#hasLimits() ? limits : null, hasMemoryController), ...words];
   }
 
-  async #create(task: Task, limits: Limits, words: readonly string[]): Promise<void> {
-    const all = this.#containerWords(task, limits, words);
-    await runTool("podman", ["create", ...all], { timeout: startMsMax }).catch((cause: unknown) => {
+  async #create(task: Task, words: readonly string[], mayHaveKeptFiles: boolean): Promise<void> {
+    await runTool("podman", ["create", ...words], { timeout: startMsMax }).catch((cause: unknown) => {
       this.#networks.forget();
       throw new Error(`podman cannot start a container: ${errorText(cause)}`, { cause });
     });
+    if (mayHaveKeptFiles) await takeKeptFiles(this.containers, task);
+    // At the start podman writes all variables into the container's bundle folder, so that folder moves into memory.
+    if (hasSecretVariables(task)) await moveBundle(task, join(this.#launcher.runFolder(task), "bundle"));
   }
 
   /** Resolves when the container has a process. */

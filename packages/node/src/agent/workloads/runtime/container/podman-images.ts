@@ -3,8 +3,13 @@ import { rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeRunFolder } from "../launcher.ts";
 import { exitsWithZero, failureMessage, runTool, tolerateIf } from "../tool.ts";
-import { pullMsMax, type ImageStore } from "./engine.ts";
+import { pullMsMax, type ImageConfig, type ImageStore } from "./engine.ts";
 import { podman } from "./podman.ts";
+
+interface Description {
+  readonly processor: string;
+  readonly config: ImageConfig | null;
+}
 
 const pull = async (words: readonly string[], cwd: string, signal: AbortSignal): Promise<string> =>
   (await runTool("podman", ["pull", "--quiet", ...words], { cwd, signal, timeout: pullMsMax })).slice(0, 64);
@@ -15,10 +20,12 @@ export const podmanImages: ImageStore = {
   listIds: () => podman("images", "--all", "--quiet", "--no-trunc"),
   has: async (id) => (await failureMessage(podman("image", "exists", id))) === null,
   remove: async (id) => void (await podman("rmi", "--ignore", id)),
-  processorOf: async (id) => (await podman("image", "inspect", "--format={{.Architecture}}", id)).trim(),
-  stopSignalOf: (id) => podman("image", "inspect", "--format={{.Config.StopSignal}}", id),
-  volumesOf: async (id) =>
-    Object.keys((JSON.parse(await podman("image", "inspect", "--format={{json .Config.Volumes}}", id)) as object | null) ?? {}),
+
+  async describe(id) {
+    const format = '--format={"processor": {{json .Architecture}}, "config": {{json .Config}} }';
+    const { processor, config } = JSON.parse(await podman("image", "inspect", format, id)) as Description;
+    return { id, processor, config: config ?? {} };
+  },
 
   async measure() {
     const bytes = /^Images=(\d+)$/m.exec(await podman("system", "df", "--format={{.Type}}={{.RawSize}}"))?.[1];

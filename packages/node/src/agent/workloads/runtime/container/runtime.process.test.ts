@@ -39,7 +39,7 @@ it("a later agent stops a container by its image's signal", async () => {
   const task = taskOf({ kind: "container" });
   onTestFinished(() => disposeTask(task).finally(() => vi.unstubAllEnvs()));
   const launcher = new Launcher(dataDirOf(task));
-  await noteStopSignal(task, () => Promise.resolve("SIGWINCH"));
+  noteStopSignal(task, "SIGWINCH");
   const command = ["/bin/sh", "-c", 'trap "exit 28" WINCH; echo $$ >"$0"; while :; do sleep 0.1; done', pidFile(task)];
   await launcher.start(task, { command, environment: { PATH: "/usr/bin:/bin" }, cwd: task.folder, limits: null });
   await expect.poll(() => textIn(pidFile(task))).not.toBe("");

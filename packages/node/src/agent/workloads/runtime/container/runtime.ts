@@ -17,7 +17,7 @@ import { prepareAssets } from "./assets.ts";
 import { findUnkeptVolumes } from "./binds.ts";
 import { DockerEngine } from "./docker/engine.ts";
 import { chooseEngine, engineFile, mayHaveContainer } from "./engine-choice.ts";
-import type { Engine } from "./engine.ts";
+import type { Engine, Image } from "./engine.ts";
 import { withFilledVolumes } from "./filling/fill.ts";
 import { unmountParts } from "./filling/parts.ts";
 import { Images, unusedMsMax } from "./images.ts";
@@ -76,28 +76,29 @@ export class ContainerRuntime implements Runtime {
   }
 
   async loadImage(user: ImageUser, signal: AbortSignal, mounted?: MountedPaths): Promise<void> {
-    await this.#requireVolumes(mounted, await this.#images.idOf(user, signal));
+    requireVolumes(mounted, await this.#images.describe(user, signal));
   }
 
   async prepare(task: Task, signal: AbortSignal): Promise<void> {
-    const imageId = await this.#images.idOf(task, signal);
-    // With `processors` the bid has checked the node. An image that is gone from the store is fetched again by the start.
-    if (task.template.processors === undefined) requireProcessor(await this.#engine.images.processorOf(imageId).catch(() => ""));
+    const { processor } = await this.#images.describe(task, signal);
+    // With `processors` the bid has checked the node.
+    if (task.template.processors === undefined) requireProcessor(processor);
     await prepareAssets(task, signal);
     await this.#engine.prepare(task);
   }
 
   async start(task: Task, inputs: Inputs): Promise<void> {
     if ((await this.#launcher.observe(task)).state === "running") return;
+    const mayHaveKeptFiles = task.takesFilesOf !== undefined || (await mayHaveContainer(this.#launcher, task));
     await writeFile(engineFile(task.folder), this.#name, { flag: "wx" }).catch(() => undefined);
     await protectDaemons(task.template);
     const run = async (): Promise<void> => {
-      const imageId = await this.#images.idOf(task);
-      await this.#requireVolumes(listCheckedMounts(task.template), imageId);
-      await setContainerAside(this.#engine.containers, task);
-      await noteStopSignal(task, () => this.#engine.images.stopSignalOf(imageId));
-      const image = { engine: this.#name, id: imageId };
-      await withFilledVolumes(task, image, (filled) => this.#engine.run(filled, inputs, imageId));
+      const image = await this.#images.describe(task);
+      requireVolumes(listCheckedMounts(task.template), image);
+      if (mayHaveKeptFiles) await setContainerAside(this.#engine.containers, task);
+      noteStopSignal(task, image.config.StopSignal);
+      const runFilled = (filled: Task) => this.#engine.run(filled, inputs, { image, mayHaveKeptFiles });
+      await withFilledVolumes(task, { engine: this.#name, id: image.id }, runFilled);
     };
     // If the image has been removed behind the agent's back, it is fetched again for one more try.
     const runAgain = async (failure: unknown): Promise<void> => {
@@ -226,16 +227,16 @@ export class ContainerRuntime implements Runtime {
       },
     };
   }
+}
 
-  async #requireVolumes(mounted: MountedPaths | undefined, imageId: string): Promise<void> {
-    if (mounted === undefined) return;
-    const paths = findUnkeptVolumes(mounted, await this.#engine.images.volumesOf(imageId));
-    if (paths.length > 0)
-      throw new Error(
-        `its image keeps data in ${paths.join(", ")}, which each update would empty; ` +
-          "mount a volume there (a new one starts empty), or set require_volumes = false (in a Compose file, below x-aether)",
-      );
-  }
+function requireVolumes(mounted: MountedPaths | undefined, { config }: Image): void {
+  if (mounted === undefined) return;
+  const paths = findUnkeptVolumes(mounted, Object.keys(config.Volumes ?? {}));
+  if (paths.length > 0)
+    throw new Error(
+      `its image keeps data in ${paths.join(", ")}, which each update would empty; ` +
+        "mount a volume there (a new one starts empty), or set require_volumes = false (in a Compose file, below x-aether)",
+    );
 }
 
 /** Kills the processes with this variable. Killing the engine's `exec` does not end the command that it runs. */

@@ -9,9 +9,9 @@ import type { Task } from "../runtime.ts";
 /** It holds the name without "SIG", as the deadman's `kill -s` takes it. */
 export const signalFile = (task: Task): string => join(runPath(task), "stop-signal");
 
-export async function noteStopSignal(task: Task, readImageSignal: () => Promise<string>): Promise<void> {
+export function noteStopSignal(task: Task, imageSignal: string | undefined): void {
   if (!takesImageSignal(task.template)) return;
-  const signal = chooseStopSignal(task.template, await readImageSignal());
+  const signal = chooseStopSignal(task.template, imageSignal);
   makeRunFolder(task);
   writeFileSync(signalFile(task), `${signal.slice("SIG".length)}\n`);
 }

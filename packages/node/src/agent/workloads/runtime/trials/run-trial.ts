@@ -84,7 +84,8 @@ async function buildDockerTrial(place: Place): Promise<Trial> {
   const start = async (): Promise<void> => {
     // By this folder a node that leaves knows that Docker has an image and a network of its agent.
     await mkdir(join(place.dataDir, engine.images.folder), { recursive: true });
-    await engine.run(task, noInputs, await ensureHolderImage());
+    const image = await engine.images.describe(await ensureHolderImage());
+    await engine.run(task, noInputs, { image, mayHaveKeptFiles: false });
   };
   return { task, start, remove: () => place.launcher.remove(task).then(() => engine.remove(task)) };
 }

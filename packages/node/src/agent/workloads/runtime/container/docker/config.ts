@@ -8,11 +8,10 @@ import { listAllUlimits, listDefaultCapabilities } from "../defaults.ts";
 import { isLentShell } from "./lent-shell.ts";
 import type { Inputs, Task } from "../../runtime.ts";
 import type { Bind } from "../binds.ts";
-import { pidsMax } from "../engine.ts";
+import { pidsMax, type Image, type ImageConfig } from "../engine.ts";
 import { checkVariable, hasSecretVariables, isSecret } from "../environment.ts";
 import { natName } from "../networks.ts";
 import { containerName, taskArguments } from "../podman.ts";
-import type { ImageConfig } from "./images.ts";
 import { withSecrets } from "./secrets.ts";
 import { hasOwnInterface, hostNameOf, listHostEntries, listNameservers } from "../../own-interface.ts";
 import { holderName } from "./holder.ts";
@@ -20,8 +19,7 @@ import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { precedenceOf, tmpfsBytesOf } from "../../contention.ts";
 
 interface Parts {
-  readonly imageId: string;
-  readonly image: ImageConfig;
+  readonly image: Image;
   readonly binds: readonly Bind[];
   readonly cgroupParent: string;
 }
@@ -42,9 +40,9 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
   const network = hasOwnInterface(task)
     ? { config: {}, host: { NetworkMode: `container:${holderName(task)}` } }
     : buildNetwork(task);
-  const command = findCommand(task, inputs, parts.image);
+  const command = findCommand(task, inputs, parts.image.config);
   return {
-    Image: `sha256:${parts.imageId}`,
+    Image: `sha256:${parts.image.id}`,
     ...network.config,
     User: user,
     WorkingDir: container.workingDir ?? "",
@@ -52,7 +50,7 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
     Entrypoint: hasSecretVariables(task) ? withSecrets(command, parts.binds.some(isLentShell)) : command,
     Healthcheck: { Test: ["NONE"] },
     // For a daemon that stops.
-    StopSignal: chooseStopSignal(task.template, parts.image.StopSignal),
+    StopSignal: chooseStopSignal(task.template, parts.image.config.StopSignal),
     StopTimeout: Math.ceil(stop.graceMs / 1_000),
     AttachStdout: true,
     AttachStderr: true,

@@ -13,7 +13,7 @@ import { processOf } from "../../processes.ts";
 import type { Inputs, Observation, Task } from "../../runtime.ts";
 import { failureMessage, runTool, toolEnvironment } from "../../tool.ts";
 import { listBinds, type Bind } from "../binds.ts";
-import { startMsMax, type Engine } from "../engine.ts";
+import { startMsMax, type Engine, type Image, type Origin } from "../engine.ts";
 import { hasSecretVariables } from "../environment.ts";
 import { expectIpv4, natName } from "../networks.ts";
 import { containerName } from "../podman.ts";
@@ -21,7 +21,7 @@ import { docker, dockerCommand, inspect } from "./api.ts";
 import { attachCommand } from "./attach.ts";
 import { endWholeAtOom, findFirstProcess, hasEmptied, makeCgroup, removeSlice } from "./cgroup.ts";
 import { buildConfig, listPlainVariables } from "./config.ts";
-import { dockerImages, readImageConfig, type ImageConfig } from "./images.ts";
+import { dockerImages } from "./images.ts";
 import { readSubnets } from "./networks.ts";
 import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
@@ -84,35 +84,34 @@ export class DockerEngine implements Engine {
     if (task.isOffline !== true) await readSubnets(task.tenant);
   }
 
-  async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
+  async run(task: Task, inputs: Inputs, origin: Origin): Promise<void> {
     await this.remove(task);
     await this.prepare(task);
     if (hasOwnInterface(task)) await createHolder(task);
     // Only the container's start needs the interface, so the holder starts while the container is created.
     const joining = hasOwnInterface(task) ? joinThroughHolder(task, inputs) : Promise.resolve();
-    const launching = this.#launch(task, inputs, imageId, joining);
+    const launching = this.#launch(task, inputs, origin, joining);
     // After a failure the caller removes the task, which must not meet a holder that is still starting.
     await Promise.allSettled([joining, launching]);
     await launching;
     await this.#awaitStart(task);
   }
 
-  async #launch(task: Task, inputs: Inputs, imageId: string, joining: Promise<void>): Promise<void> {
+  async #launch(task: Task, inputs: Inputs, { image, mayHaveKeptFiles }: Origin, joining: Promise<void>): Promise<void> {
     const name = containerName(task);
     const { CgroupDriver } = await readDaemon();
-    const image = await readImageConfig(imageId);
     const binds = [
       ...listBinds(task, inputs),
-      ...(await this.#writeSecrets(task, inputs, imageId, image)),
+      ...(await this.#writeSecrets(task, inputs, image)),
       ...(await bindEngineSocket(task, "docker")),
     ];
     await this.#launcher.startThroughDaemon(task, async () => {
       const { path: cgroup, parent: cgroupParent } = await makeCgroup(this.#dataDir, task, CgroupDriver);
       if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups: [cgroup] });
-      const json = buildConfig(task, inputs, { imageId, image, binds, cgroupParent });
+      const json = buildConfig(task, inputs, { image, binds, cgroupParent });
       await docker("POST", `/containers/create?name=${name}`, { json });
-      await takeKeptFiles(this.containers, task);
-      await giveToUser(name, task.template.user ?? image.User ?? "", binds);
+      if (mayHaveKeptFiles) await takeKeptFiles(this.containers, task);
+      await giveToUser(name, task.template.user ?? image.config.User ?? "", binds);
       await joining;
       return { cgroup, command: attachCommand(name, cgroup), environment: toolEnvironment(), cwd: task.folder };
     });
@@ -167,12 +166,12 @@ export class DockerEngine implements Engine {
 
   #secretsFileOf = (task: Task): string => join(this.#launcher.runFolder(task), "docker-secrets");
 
-  async #writeSecrets(task: Task, inputs: Inputs, imageId: string, image: ImageConfig): Promise<readonly Bind[]> {
+  async #writeSecrets(task: Task, inputs: Inputs, image: Image): Promise<readonly Bind[]> {
     const source = this.#secretsFileOf(task);
     await rm(source, { force: true });
     if (!hasSecretVariables(task)) return [];
-    const needsShell = await lacksShell(task, imageId);
-    const plain = [...(image.Env ?? []), ...listPlainVariables(task, inputs)];
+    const needsShell = await lacksShell(task, image.id);
+    const plain = [...(image.config.Env ?? []), ...listPlainVariables(task, inputs)];
     await writeFile(source, renderSecrets(task, inputs, plain, needsShell), { mode: 0o400 });
     const secrets = { source, path: secretsPath, isReadOnly: true, isPrivate: true, isGiven: true };
     return needsShell ? [secrets, ...(await listShellBinds())] : [secrets];

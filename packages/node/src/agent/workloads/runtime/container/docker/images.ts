@@ -1,21 +1,11 @@
 /** Docker's store of images: the classic one, or containerd's. */
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
-import { pullMsMax, type ImageStore } from "../engine.ts";
+import { pullMsMax, type ImageConfig, type ImageStore } from "../engine.ts";
 import { docker, expectSuccess, ifStatus, inspect } from "./api.ts";
-
-export interface ImageConfig {
-  readonly User?: string;
-  readonly Env?: readonly string[] | null;
-  readonly Entrypoint?: readonly string[] | null;
-  readonly Cmd?: readonly string[] | null;
-  readonly Volumes?: object | null;
-  readonly StopSignal?: string;
-}
 
 const describe = (name: string) =>
   inspect<{ readonly Id: string; readonly Architecture?: string; readonly Config?: ImageConfig | null }>(`/images/${name}/json`);
-export const readImageConfig = async (id: string): Promise<ImageConfig> => (await describe(`sha256:${id}`)).Config ?? {};
 
 export const dockerImages: ImageStore = {
   folder: "docker-images",
@@ -23,9 +13,11 @@ export const dockerImages: ImageStore = {
   listIds: () => docker("GET", "/images/json?all=1"),
   has: async (id) => (await describe(`sha256:${id}`).catch(ifStatus(404))) !== null,
   remove: async (id) => void (await docker("DELETE", `/images/sha256:${id}`).catch(ifStatus(404))),
-  processorOf: async (id) => (await describe(`sha256:${id}`)).Architecture ?? "",
-  stopSignalOf: async (id) => (await readImageConfig(id)).StopSignal ?? "",
-  volumesOf: async (id) => Object.keys((await readImageConfig(id)).Volumes ?? {}),
+
+  async describe(id) {
+    const { Architecture = "", Config } = await describe(`sha256:${id}`);
+    return { id, processor: Architecture, config: Config ?? {} };
+  },
 
   async measure() {
     const { LayersSize = 0 } = await inspect<{ readonly LayersSize?: number }>("/system/df?type=image");
