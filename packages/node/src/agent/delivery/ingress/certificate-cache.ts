@@ -21,6 +21,8 @@ interface CachedCertificate {
 
 type CachePorts = Pick<EntrancePorts, "clock" | "readSecret" | "certificateCopy"> & Partial<Pick<EntrancePorts, "log">>;
 
+type ForProxy = Pick<ProxyTable, "certificates" | "challenges">;
+
 const retryMs = 2_000;
 /** A certificate that was held back is tried again, since it may become valid, and the one in use may expire. */
 const heldBackRetryMs = 5_000;
@@ -36,6 +38,8 @@ export class CertificateCache {
   /** PEM by "host path", as it is on disk or on its way there. */
   #copy: ReadonlyMap<string, string> = new Map();
   #saving: Promise<void>;
+  /** The result for a view whose certificates are all here. The entrance asks at each poll. */
+  #kept: { readonly view: View; readonly forProxy: ForProxy } | null = null;
 
   constructor(ports: CachePorts, onFetched: () => void) {
     this.#ports = ports;
@@ -48,7 +52,9 @@ export class CertificateCache {
   }
 
   /** Returns the certificates that it has now, and begins to fetch those that are missing or outdated. */
-  of(view: View): Pick<ProxyTable, "certificates" | "challenges"> {
+  of(view: View): ForProxy {
+    if (this.#kept?.view === view) return this.#kept.forProxy;
+    let isComplete = true;
     const wanted = readById(view, certificatesInView);
     for (const host of this.#byHost.keys()) if (wanted[host]?.secret == null) this.#byHost.delete(host);
     for (const [host, { secret }] of Object.entries(wanted)) {
@@ -63,22 +69,27 @@ export class CertificateCache {
       };
       this.#byHost.set(host, cached);
       const version = `${secret.revision} ${secret.path}`;
-      if (cached.version !== version && cached.nextAt <= this.#ports.clock.now() && this.#fetches < fetchesMax)
+      if (cached.version === version) continue;
+      isComplete = false;
+      if (cached.nextAt <= this.#ports.clock.now() && this.#fetches < fetchesMax)
         void this.#fetch(host, cached, secret.path, version);
     }
     // One write for all that are fetched in a row.
     if (this.#fetches === 0) this.#save();
-    return {
+    const forProxy = {
       certificates: Object.fromEntries([...this.#byHost].map(([host, { pem }]) => [host, pem])),
       challenges: Object.fromEntries(
         Object.values(wanted).flatMap(({ challenge }) => (challenge ? [[challenge.token, challenge.answer]] : [])),
       ),
     };
+    this.#kept = isComplete && this.#fetches === 0 ? { view, forProxy } : null;
+    return forProxy;
   }
 
   /** Deletes all certificates, also from the disk. A node that is no longer an entrance must not keep private keys. */
   forget(): Promise<void> {
     this.#byHost.clear();
+    this.#kept = null;
     this.#save();
     return this.#saving;
   }

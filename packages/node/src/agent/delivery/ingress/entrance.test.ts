@@ -139,3 +139,31 @@ it.each([
   expect(started).toBe(starts);
   expect(report()).toMatchObject(starts === 0 ? { phase: "waiting", message: "its tunnels are opening" } : { phase: "serving" });
 });
+
+it("does not go through its view at a poll that finds nothing changed", async () => {
+  let poll = (): void => undefined;
+  const after = (_ms: number, wake: () => void) => {
+    poll = wake;
+    return () => undefined;
+  };
+  let questions = 0;
+  const draining = async () => {
+    questions++;
+    return [];
+  };
+  const { entrance, receipt } = stage({ apply: async () => [], draining }, { clock: { now: () => 0, after } });
+  let listings = 0;
+  const ownKeys = (target: object) => {
+    listings++;
+    return Reflect.ownKeys(target);
+  };
+  const all = { "entrance/edge": { ...defaultSettings, closing: false }, "routing/shop": { ...routingOf([]), revision: 1 } };
+  const view = { epoch: { generation: 1, index: 1 }, things: new Proxy<typeof all>(all, { ownKeys }), refused: [] };
+  entrance.obey({ view, carries: true, settled: true, leaseUntil: leaseMs });
+  await turn();
+  listings = 0;
+  poll();
+  await turn();
+  expect({ questions, listings }).toEqual({ questions: 2, listings: 0 });
+  expect(receipt()).toEqual({ revision: 1, draining: [] });
+});

@@ -47,6 +47,8 @@ export class Entrance implements Work {
   #orders: Orders | null = null;
   /** What the running proxy has, and when to give it again because a part has failed. */
   #applied: { readonly table: ProxyTable; readonly faults: readonly string[]; readonly againAt: number } | null = null;
+  /** Whether the view has a private network. */
+  #hasNetwork = false;
   /** Undefined while the private network is off. */
   #paths: PrivatePaths | undefined;
   /** The routings with an instance whose path has not been tried yet. They are not confirmed. */
@@ -57,6 +59,8 @@ export class Entrance implements Work {
   #drainingSince = new Map<string, number>();
   /** The states to report, by thing. `of` is the thing's value in the view at that time; a state is not reported once that has changed. */
   #states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
+  /** What `#states` was made from. */
+  #recordedFrom: unknown;
   #failure: { readonly why: string; readonly count: number; readonly retryAt: number } | null = null;
   /** `EntranceView.opened` at the last step. */
   #opened: number | undefined;
@@ -84,6 +88,8 @@ export class Entrance implements Work {
   obey(orders: Orders): void {
     const ownPartOf = ({ view, carries }: Orders) => [carries, entrancesInView.get(view, this.#ports.node)];
     if (this.#orders !== null && !isDeepStrictEqual(ownPartOf(this.#orders), ownPartOf(orders))) this.#interruption.abort();
+    if (orders.view !== this.#orders?.view)
+      this.#hasNetwork = portPolicyInView.entries(orders.view)[0]?.[1].network !== undefined;
     this.#orders = orders;
     this.#wake();
   }
@@ -99,7 +105,8 @@ export class Entrance implements Work {
 
   async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
     if (this.#ports.proxy.running() === null) return [];
-    const parts = Object.keys(this.#applied?.table.routings ?? {}).filter((part) => routings.includes(serviceOfPart(part)));
+    const all = Object.keys(this.#applied?.table.routings ?? {});
+    const parts = all.filter((part) => part.includes("/") && routings.includes(serviceOfPart(part)));
     const counted = await this.#ports.proxy.traffic([...new Set([...routings, ...parts])]);
     const compared = await this.#sharedErrors.addTo(counted, this.#applied?.table.routings ?? {});
     return sumOverParts(
@@ -163,7 +170,7 @@ export class Entrance implements Work {
     this.#opened = own?.opened;
     let draining: readonly Draining[] | null = [];
     const { network } = this.#ports;
-    const isInNetwork = network !== undefined && portPolicyInView.entries(orders.view)[0]?.[1].network !== undefined;
+    const isInNetwork = network !== undefined && this.#hasNetwork;
     const hadPaths = this.#paths !== undefined;
     this.#paths = isInNetwork ? new (await import("./private-paths.ts")).PrivatePaths(orders.view, node, network) : undefined;
     // The kernel hears of the entrance with the next table.
@@ -294,8 +301,13 @@ export class Entrance implements Work {
    * for a report. A proxy that does not run confirms every revision: it will start with this view or a later one.
    */
   #record(view: View, own: EntranceView | undefined, draining: readonly Draining[] | null): void {
+    const report = own && this.#reportOf(own);
+    // At most polls nothing has changed, and the work below grows with the routings.
+    const recordedFrom = [view, report, draining, this.#untried];
+    if (!this.#isStarting && isDeepStrictEqual(recordedFrom, this.#recordedFrom)) return;
+    this.#recordedFrom = recordedFrom;
     const states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
-    if (own !== undefined) states.set(entrancesInView.key(this.#ports.node), { of: own, state: this.#reportOf(own) });
+    if (own !== undefined) states.set(entrancesInView.key(this.#ports.node), { of: own, state: report });
     for (const [id, routing] of Object.entries(readById(view, routingsInView))) {
       const instances =
         draining && [...new Set(draining.flatMap((one) => (serviceOfPart(one.routing) === id ? [one.instance] : [])))].toSorted();

@@ -1,5 +1,6 @@
 /** The routings of a view, in the form that a proxy takes. */
-import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import { passwordPathsOf } from "@aether/core/internal/delivery/routing/guards";
+import type { Instance, RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { routingsInView } from "@aether/core/internal/delivery/routing/view-key";
 import type { View } from "../../ports.ts";
 import { buildGates, withPasswordsOverHttps } from "./gates.ts";
@@ -18,12 +19,15 @@ export interface Prepared {
 
 interface Kept extends Prepared {
   readonly view: View;
-  readonly inView: readonly RoutingView[];
-  readonly until: number;
+  readonly withPasswords: readonly RoutingView[];
+  readonly instances: readonly Instance[];
+  /** The `describe` of the paths to `instances`. */
+  readonly ways: string | undefined;
+  reviewAt: number;
 }
 
 /** The tunnels tell when a path opens or breaks, but not when they begin or cease to know a peer. */
-const keptMs = 5_000;
+const reviewMs = 5_000;
 
 /** Preparing costs as much as there are routes, and the entrance asks at each poll. So the result is kept while nothing changes. */
 export class PreparedRoutings {
@@ -45,9 +49,8 @@ export class PreparedRoutings {
 
   /** `isStale`: no leader removes failing instances from the view, so the entrance checks them itself. */
   of(view: View, paths: PrivatePaths | undefined, isStale: boolean): Prepared {
-    const now = this.#clock.now();
-    if (!isStale && this.#kept?.view === view && now < this.#kept.until) {
-      this.#passwords.follow(this.#kept.inView);
+    if (!isStale && this.#kept?.view === view && this.#hasSameWays(this.#kept, paths)) {
+      this.#passwords.follow(this.#kept.withPasswords);
       return this.#kept;
     }
     const byId = readRoutings(view, paths);
@@ -60,8 +63,20 @@ export class PreparedRoutings {
     );
     const forProxy = { routings: Object.fromEntries(parts), ...(gates.length > 0 && { gates: Object.fromEntries(gates) }) };
     const isAboutToChange = isStale || untried.size > 0;
-    this.#kept = isAboutToChange ? null : { forProxy, untried, view, inView, until: now + keptMs };
+    const withPasswords = inView.filter((routing) => passwordPathsOf(routing).length > 0);
+    const instances = Object.values(readRoutings(view, undefined)).flatMap(({ sides }) =>
+      sides.flatMap((side) => side.instances),
+    );
+    const ways = paths?.describe(instances);
+    const reviewAt = this.#clock.now() + reviewMs;
+    this.#kept = isAboutToChange ? null : { forProxy, untried, view, withPasswords, instances, ways, reviewAt };
     return { forProxy, untried };
+  }
+
+  #hasSameWays(kept: Kept, paths: PrivatePaths | undefined): boolean {
+    if (this.#clock.now() < kept.reviewAt) return true;
+    kept.reviewAt = this.#clock.now() + reviewMs;
+    return paths?.describe(kept.instances) === kept.ways;
   }
 }
 

@@ -53,6 +53,12 @@ export class PrivatePaths {
   hasUnknownPath = ({ sides }: Pick<RoutingView, "sides">): boolean =>
     sides.some(({ instances }) => instances.some((one) => this.#stateOf(one) === "unknown"));
 
+  /** A text that changes whenever the way to one of these instances does. */
+  describe = (instances: readonly Addressed[]): string =>
+    this.dial(instances, "entrance")
+      .map((one) => `${one.host} ${this.#stateOf(one)}`)
+      .join();
+
   /** False until this node has a router, and has tried the path to each instance that it reaches only by a tunnel. */
   hasTriedPaths({ sides }: Pick<RoutingView, "sides">): boolean {
     const tunnelled = sides.flatMap(({ instances }) => instances.filter((one) => this.isPrivate(one)));

@@ -3,51 +3,49 @@ import { clientGroups } from "@aether/core/internal/delivery/routing/bounds";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import type { ClientTraffic, RouteTraffic, Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { begunBucket, bucketsPerPool, divertedBucket } from "./configuration.ts";
-import { sumByKey, type AnswerRow, type Answers, type Stat } from "./runtime-api.ts";
+import type { AnswerRow, Stat } from "./runtime-api.ts";
 import { keysPerGroup } from "./visitor-rules.ts";
 
-/** The table's rows for one pool and one group of clients. */
-type Rows = (bucket: number) => Answers | undefined;
+/** Rows of one pool. The work grows with their number, so a pool that is seldom visited costs little. */
+type Rows = readonly AnswerRow[];
+
+export const poolOfRow = ({ key }: AnswerRow): number => Math.floor((key % keysPerGroup) / bucketsPerPool);
+const bucketOf = ({ key }: AnswerRow): number => (key % keysPerGroup) % bucketsPerPool;
+const groupOf = ({ key }: AnswerRow): number => Math.floor(key / keysPerGroup);
 
 /** HAProxy counts no request that got no answer. They are what the backends were given, less what the table has seen answered. */
-export function poolTraffic(
-  pool: number,
-  backends: readonly (Stat & { readonly old: number | undefined })[],
-  table: ReadonlyMap<number, Answers>,
-): Traffic {
+export function poolTraffic(backends: readonly (Stat & { readonly old: number | undefined })[], rows: Rows): Traffic {
   const own = backends.filter(({ old }) => old === undefined);
   const web = own.filter(({ lane }) => lane !== "t");
-  const groups = groupsOf(pool, table);
-  const countIn = (bucket: number): number => sumOf(groups, (rows) => rows(bucket)?.count);
-  const answers = groups.flatMap(histogramOf);
-  const waiting = Math.max(0, sumOf(web, ({ open }) => open) - sumOf(answers, (one) => one?.open));
+  const answers = rows.filter(isInHistogram);
+  const diverted = rows.filter((row) => bucketOf(row) === divertedBucket);
+  const waiting = Math.max(0, sumOf(web, "open") - sumOf(answers, "open"));
   return {
-    requests: sumOf(own, ({ requests }) => requests),
-    errors: sumOf(own, ({ errors }) => errors) + sumOf(answers, (one) => one?.failedCalls) + countIn(divertedBucket),
-    latency: noTraffic.latency.map((_, bucket) => countIn(bucket)),
-    inFlight: sumOf(backends, ({ open, queued }) => Math.max(0, open - queued)),
-    queued: sumOf(backends, ({ queued }) => queued),
-    unanswered: Math.max(0, sumOf(web, ({ begun }) => begun) - sumOf(answers, (one) => one?.count) - waiting),
+    requests: sumOf(own, "requests"),
+    errors: sumOf(own, "errors") + sumOf(answers, "failedCalls") + sumOf(diverted, "count"),
+    latency: histogramOf(answers),
+    inFlight: backends.reduce((sum, { open, queued }) => sum + Math.max(0, open - queued), 0),
+    queued: sumOf(backends, "queued"),
+    unanswered: Math.max(0, sumOf(web, "begun") - sumOf(answers, "count") - waiting),
     waiting,
-    clientErrors: sumOf(web, ({ clientErrors }) => clientErrors),
-    clients: groups.map(clientTraffic),
+    clientErrors: sumOf(web, "clientErrors"),
   };
 }
 
-export const poolOfRow = ({ key }: AnswerRow): number => Math.floor((key % keysPerGroup) / bucketsPerPool);
+export function clientsTraffic(rows: Rows): readonly ClientTraffic[] {
+  const byGroup = Map.groupBy(rows, groupOf);
+  return Array.from({ length: clientGroups }, (_, group) => clientTraffic(byGroup.get(group) ?? []));
+}
 
 /** The pool's visited routes. */
-export function routesTraffic(
-  pool: number,
-  tags: ReadonlyMap<string, string>,
-  rowsByTag: ReadonlyMap<string, readonly AnswerRow[]>,
-): readonly RouteTraffic[] {
+export function routesTraffic(tags: ReadonlyMap<string, string>, rows: Rows): readonly RouteTraffic[] {
+  const byTag = Map.groupBy(rows, ({ tag }) => tag);
   const routes = Array.from(tags, ([route, tag]) => {
-    const clients = groupsOf(pool, sumByKey(rowsByTag.get(tag) ?? [])).map(clientTraffic);
+    const clients = clientsTraffic(byTag.get(tag) ?? []);
     return {
       route,
-      requests: sumOf(clients, ({ requests }) => requests),
-      errors: sumOf(clients, ({ errors }) => errors),
+      requests: sumOf(clients, "requests"),
+      errors: sumOf(clients, "errors"),
       requestsByClient: clients.map(({ requests }) => requests),
       errorsByClient: clients.map(({ errors }) => errors),
     };
@@ -55,27 +53,26 @@ export function routesTraffic(
   return routes.filter(({ requests }) => requests > 0);
 }
 
-const groupsOf = (pool: number, table: ReadonlyMap<number, Answers>): readonly Rows[] =>
-  Array.from(
-    { length: clientGroups },
-    (_, group): Rows =>
-      (bucket) =>
-        table.get(group * keysPerGroup + pool * bucketsPerPool + bucket),
-  );
-
 function clientTraffic(rows: Rows): ClientTraffic {
-  const { count: begun = 0, errors = 0, answeredErrors = 0 } = rows(begunBucket) ?? {};
-  const histogram = histogramOf(rows);
-  const answered = sumOf(histogram, (one) => one?.count);
+  const begun = rows.filter((row) => bucketOf(row) === begunBucket);
+  const answers = rows.filter(isInHistogram);
+  const answered = sumOf(answers, "count");
+  const errors = sumOf(begun, "errors");
   return {
-    requests: answered + errors - answeredErrors,
-    errors: errors + sumOf(histogram, (one) => one?.failedCalls),
-    latency: histogram.map((one) => one?.count ?? 0),
-    hung: begun - answered,
+    requests: answered + errors - sumOf(begun, "answeredErrors"),
+    errors: errors + sumOf(answers, "failedCalls"),
+    latency: histogramOf(answers),
+    hung: sumOf(begun, "count") - answered,
   };
 }
 
-const histogramOf = (rows: Rows): readonly (Answers | undefined)[] => noTraffic.latency.map((_, bucket) => rows(bucket));
+const isInHistogram = (row: AnswerRow): boolean => bucketOf(row) < noTraffic.latency.length;
 
-const sumOf = <T>(items: readonly T[], count: (item: T) => number | undefined): number =>
-  items.reduce((sum, item) => sum + (count(item) ?? 0), 0);
+function histogramOf(answers: Rows): readonly number[] {
+  const counts = [...noTraffic.latency];
+  for (const row of answers) counts[bucketOf(row)]! += row.count;
+  return counts;
+}
+
+const sumOf = <Field extends string>(items: readonly Readonly<Partial<Record<Field, number>>>[], field: Field): number =>
+  items.reduce((sum, item) => sum + (item[field] ?? 0), 0);

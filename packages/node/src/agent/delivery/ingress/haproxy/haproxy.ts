@@ -23,13 +23,13 @@ import type { ProxyFolder } from "../../../helper-process/proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
 import { renderConfiguration, latencyMap, reloadingVariable, rulesDigest, type Frame } from "./configuration.ts";
-import { poolOfRow, poolTraffic, routesTraffic } from "./counters.ts";
+import { clientsTraffic, poolOfRow, poolTraffic, routesTraffic } from "./counters.ts";
 import { hashScript, hashScriptFile } from "./gate-rules.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
 import { holdScript, holdScriptFile } from "./hold.ts";
 import { isRequestLane, lanesOf, buildLayout, mapNames, tagRoutes, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
-import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
+import { RuntimeApi, type AnswerRow, type Stat } from "./runtime-api.ts";
 import { sharedRead } from "./shared-read.ts";
 
 /**
@@ -37,6 +37,8 @@ import { sharedRead } from "./shared-read.ts";
  * their next request would follow the old maps after the new revision is confirmed.
  */
 const noticeMs = 500;
+/** A resting HAProxy is asked this often whether it answers. One that hangs is given up only after `answerMs` anyway. */
+const pingMs = 2_000;
 /** HAProxy's own cache holds only ten of our buffers. glibc would give the others to the kernel, and fault them in again for the next requests. */
 const keepFreeBuffers = `MALLOC_TRIM_THRESHOLD_=${8 * 1024 * 1024}`;
 
@@ -73,6 +75,7 @@ export class Haproxy implements ProxyProgram {
   #state: WorkerState | null = null;
   #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string>; readonly table: ProxyTable } | null = null;
   #mayHaveOldWorkers = true;
+  #pingAt = 0;
   /** A member asks for many routings in many questions at once. */
   readonly #readCounters = sharedRead(() => this.#counters());
 
@@ -125,7 +128,7 @@ export class Haproxy implements ProxyProgram {
     const { layout, sides } = this.#applied;
     const { servers, bySide } = this.#pools;
     // Nothing is left over from earlier tables. HAProxy is still asked, so that this call fails if it does not answer.
-    if (servers.size === layout.servers.size && bySide.size === sides.size) return this.#api.workerPid().then(() => []);
+    if (servers.size === layout.servers.size && bySide.size === sides.size) return this.#pingIfDue().then(() => []);
     const inUse = new Set([...layout.servers.values()].map(({ pool }) => pool));
     const found = new Map<string, Draining>();
     const remaining = new Set<string>();
@@ -166,24 +169,32 @@ export class Haproxy implements ProxyProgram {
   }
 
   async traffic(routings: readonly string[]): Promise<readonly ProxyReading[]> {
-    const { worker, totalOf, rows } = await this.#readCounters();
-    const rowsByTag = Map.groupBy(rows, ({ tag }) => tag);
+    const { worker, totalOf, rowsOf } = await this.#readCounters();
     const failures = routings.includes(byClientMark) ? await this.#api.failures() : undefined;
-    return [...this.#pools.bySide].flatMap(([key, pool]) => {
+    const started = this.#folder.leaderOf("proxy")?.start;
+    const asked = new Set(routings);
+    const sides = [...this.#pools.bySide].filter(([key]) => asked.has(key.slice(0, key.indexOf(" "))));
+    return sides.map(([key, pool]) => {
       const [routing = "", side = ""] = key.split(" ");
-      if (!routings.includes(routing)) return [];
       // HAProxy's counters go on when a pool is reused, so what its earlier sides counted in this worker is subtracted.
       const spent = this.#pools.spent.get(pool);
       const before = spent?.worker === worker ? spent.traffic : noTraffic;
       // The series changes whenever the counts start again: with a new process, a new worker, or another use of the pool.
-      const series = `${this.#folder.leaderOf("proxy")?.start}.${worker}.${pool}.${spent?.turn ?? 0}`;
-      const { clients = [], clientErrors = 0, ...traffic } = withoutNegatives(addTraffic(totalOf(pool), before, -1));
+      const series = `${started}.${worker}.${pool}.${spent?.turn ?? 0}`;
+      const total = { ...totalOf(pool), ...(failures && { clients: clientsTraffic(rowsOf(pool)) }) };
+      const { clients = [], clientErrors = 0, ...traffic } = withoutNegatives(addTraffic(total, before, -1));
       const byClient = failures && { clients, clientErrors, failures: failures.filter((failure) => failure.pool === pool) };
       const applied = this.#applied?.table.routings[routing];
-      const routes = byClient && applied ? routesTraffic(pool, tagRoutes(applied), rowsByTag) : [];
+      const routes = byClient && applied ? routesTraffic(tagRoutes(applied), rowsOf(pool)) : [];
       const byRoute = routes.length > 0 && { routes };
-      return [{ routing, side, series, ...traffic, ...byClient, ...byRoute, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
+      return { routing, side, series, ...traffic, ...byClient, ...byRoute, unanswered: Math.max(0, traffic.unanswered ?? 0) };
     });
+  }
+
+  async #pingIfDue(): Promise<void> {
+    if (performance.now() < this.#pingAt) return;
+    await this.#api.workerPid();
+    this.#pingAt = performance.now() + pingMs;
   }
 
   /**
@@ -294,14 +305,14 @@ export class Haproxy implements ProxyProgram {
     const freed = unused.map(([, pool]) => pool);
     // The rows of routes would pile up. They are deleted, so `spent` must hold only what remains.
     const isDeleted = (row: AnswerRow): boolean => row.tag !== "" && freed.includes(poolOfRow(row));
-    const { worker, totalOf, rows } = await this.#counters(isDeleted);
+    const { worker, totalOf, rowsOf, rows } = await this.#counters(isDeleted);
     await this.#api.forgetAnswers(rows.filter(isDeleted));
     await this.#api.forgetFailures(freed);
     for (const [key, pool] of unused) {
       spent.set(pool, {
         worker,
         turn: (spent.get(pool)?.turn ?? 0) + 1,
-        traffic: { ...totalOf(pool), inFlight: 0, queued: 0, waiting: 0 },
+        traffic: { ...totalOf(pool), clients: clientsTraffic(rowsOf(pool)), inFlight: 0, queued: 0, waiting: 0 },
       });
       bySide.delete(key);
     }
@@ -311,16 +322,19 @@ export class Haproxy implements ProxyProgram {
   async #counters(isUncounted = (_row: AnswerRow) => false): Promise<{
     readonly worker: number;
     readonly totalOf: (pool: number) => Traffic;
+    readonly rowsOf: (pool: number) => readonly AnswerRow[];
     readonly rows: readonly AnswerRow[];
   }> {
     const worker = await this.#api.workerPid();
     const [all, rows] = await Promise.all([this.#allStats("backends"), this.#api.answerRows()]);
-    const answers = sumByKey(rows.filter((row) => !isUncounted(row)));
+    const counted = rows.filter((row) => !isUncounted(row));
     if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
     const backends = all.flatMap(({ old, stats }) => stats.map((stat) => ({ ...stat, old })));
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
-    const totalOf = (pool: number): Traffic => poolTraffic(pool, byPool.get(pool) ?? [], answers);
-    return { worker, totalOf, rows };
+    const rowsByPool = Map.groupBy(counted, poolOfRow);
+    const rowsOf = (pool: number): readonly AnswerRow[] => rowsByPool.get(pool) ?? [];
+    const totalOf = (pool: number): Traffic => poolTraffic(byPool.get(pool) ?? [], rowsOf(pool));
+    return { worker, totalOf, rowsOf, rows };
   }
 
   /** The statistics of every worker. `old` is the pid of an old worker, and undefined for the current one. */

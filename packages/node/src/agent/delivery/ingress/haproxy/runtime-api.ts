@@ -36,21 +36,18 @@ export interface Workers {
 }
 
 /** One row of the stick table `latency`: the answers of one pool that fell into one bucket of the histogram. */
-export interface Answers {
+export interface AnswerRow {
+  readonly key: number;
+  /** Of a route that is counted apart, or "". */
+  readonly tag: string;
   readonly count: number;
   /** Those whose body is still being sent. */
   readonly open: number;
   /** The gRPC calls that ended with an error status. */
   readonly failedCalls: number;
   /** In the bucket of begun requests: all that have failed at an instance, and those of them that the instance has answered. */
-  readonly errors?: number;
-  readonly answeredErrors?: number;
-}
-
-export interface AnswerRow extends Required<Answers> {
-  readonly key: number;
-  /** Of a route that is counted apart, or "". */
-  readonly tag: string;
+  readonly errors: number;
+  readonly answeredErrors: number;
 }
 
 /** Well below the smallest buffer, which the row of one page almost fills. */
@@ -154,22 +151,6 @@ export class RuntimeApi {
   }
 }
 
-export function sumByKey(rows: readonly AnswerRow[]): ReadonlyMap<number, Answers> {
-  const sums = new Map<number, Answers>();
-  for (const row of rows) {
-    const sum = sums.get(row.key);
-    const add = (field: keyof Answers): number => (sum?.[field] ?? 0) + row[field];
-    sums.set(row.key, {
-      count: add("count"),
-      open: add("open"),
-      failedCalls: add("failedCalls"),
-      errors: add("errors"),
-      answeredErrors: add("answeredErrors"),
-    });
-  }
-  return sums;
-}
-
 function joinIntoLines(commands: readonly string[]): readonly string[] {
   const lines = new Array<string>();
   for (const command of commands) {
@@ -180,17 +161,19 @@ function joinIntoLines(commands: readonly string[]): readonly string[] {
   return lines;
 }
 
-/** Most backends have never been given anything: `qcur`, `qmax`, `scur`, `smax`, and after `slim` also `stot`, are 0. */
-const unusedBackend = /^\w+,BACKEND,0,0,0,0,\d*,0,/;
+/**
+ * A pool's line, with its lane and pool. Most backends have never been given anything, and are left out: their `qcur`, `qmax`, `scur`,
+ * `smax`, and after `slim` also `stot`, are 0.
+ */
+const usedLine = /^([hugt])([1-9]\d*),(?!BACKEND,0,0,0,0,\d*,0,).*/gm;
 
-/** Unused backends are left out, since to split their 200 cells would be most of an idle entrance's work. */
 function parseStats(text: string): readonly Stat[] {
-  const [header = "", ...lines] = text.slice(2).split("\n");
-  const columns = new Map(header.split(",").map((name, at) => [name, at]));
-  return lines.flatMap((line) => {
-    const [, lane, pool] = /^([hugt])([1-9]\d*),/.exec(line) ?? [];
-    if (lane === undefined || unusedBackend.test(line)) return [];
-    const cells = line.split(",");
+  const names = text.slice("# ".length, text.indexOf("\n")).split(",");
+  const columns = new Map(names.map((name, at) => [name, at]));
+  // A line has 200 cells. The order of the columns is fixed, and none after this one is read.
+  const cellsMax = names.indexOf("hrsp_5xx") + 1;
+  return Array.from(text.matchAll(usedLine), ([line, lane = "", pool]) => {
+    const cells = line.split(",", cellsMax);
     const cell = (name: string): string => cells[columns.get(name) ?? -1] ?? "";
     const count = (name: string): number => Number(cell(name));
     const answers = [1, 2, 3, 4, 5].reduce((sum, kind) => sum + count(`hrsp_${kind}xx`), 0);
