@@ -31,7 +31,7 @@ import {
 } from "./table.ts";
 import { summaryBlock, type Measured } from "./summary.ts";
 import { dashboardBlock } from "./dashboard/tables.ts";
-import { deployBlock } from "./deploy/tables.ts";
+import { deployBlock, idleEntrancesBlock } from "./deploy/tables.ts";
 import { scalingBlock } from "./scaling/tables.ts";
 import { sitesBlock } from "./sites/tables.ts";
 import { telemetryBlock } from "./telemetry/tables.ts";
@@ -82,6 +82,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   manyfiles: manyFilesBlock,
   archives: archivesBlock,
   bundles: bundlesBlock,
+  entrance: idleEntrancesBlock,
   deploy: deployBlock,
   scaling: scalingBlock,
   dashboard: dashboardBlock,

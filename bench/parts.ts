@@ -9,6 +9,7 @@ import { measurePulls } from "./bundles/pulls.ts";
 import { measureClouds } from "./clouds.ts";
 import { measureCompose } from "./compose/waits.ts";
 import { measureDashboard } from "./dashboard/measure.ts";
+import { measureIdleEntrances } from "./deploy/idle-entrance.ts";
 import { measureDeploy } from "./deploy/measure.ts";
 import { measureFailover } from "./failover.ts";
 import { measureFairness } from "./fairness/measure.ts";
@@ -330,6 +331,15 @@ export const parts: readonly Part[] = [
     quickMinutes: 1.5,
     scene: null,
     measure: async (stage) => ({ archive: await step("the archive", measureArchive(stage)), pulls: await measurePulls(stage) }),
+  }),
+  part({
+    name: "entrance",
+    about: "the CPU of an entrance that nobody visits, with 300 routes and with none (needs haproxy)",
+    minutes: 4,
+    quickMinutes: 2.5,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureIdleEntrances,
   }),
   part({
     name: "deploy",

@@ -4,6 +4,8 @@
  */
 import { spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
+import { processOf } from "@aether/node/internal/agent/workloads/runtime/processes";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 
 /** Clock ticks a second of /proc/<pid>/stat: 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
@@ -31,6 +33,12 @@ export const cpuMsOf = (pid: number): number =>
   readdirSync(`/proc/${pid}/task`).reduce((ms, task) => ms + fieldOf(pid, `task/${task}/schedstat`, /^(\d+)/) / 1e6, 0);
 
 export const mainThreadMs = (pid: number): number => fieldOf(pid, `task/${pid}/schedstat`, /^(\d+)/) / 1e6;
+
+/** Those of HAProxy or of the built-in proxy in the session of their guard. */
+export const listProxyProcesses = (guard: number): readonly number[] =>
+  namesIn("/proc", /^\d+$/)
+    .map(Number)
+    .filter((pid) => processOf(pid)?.session === guard && !/^(?:sh|sleep)\n$/.test(textIn(`/proc/${pid}/comm`)));
 
 const fieldOf = (pid: number, file: string, pattern: RegExp): number =>
   Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1] ?? Number.NaN);

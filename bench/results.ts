@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
-import type { DeployData } from "./deploy/tables.ts";
+import type { DeployData, IdleEntrance } from "./deploy/tables.ts";
 import type { PostgresData } from "./postgres/tables.ts";
 import type { FencingData } from "./fencing/figures.ts";
 import type { AddressesData, NamesData } from "./names/figures.ts";
@@ -272,6 +272,7 @@ export interface Results {
   readonly archives: ArchivesData;
   readonly bundles: BundlesData;
   readonly deploy: DeployData;
+  readonly entrance: readonly IdleEntrance[];
   readonly scaling: ScalingData;
   readonly dashboard: DashboardData;
   readonly failover: FailoverData;

@@ -39,6 +39,21 @@ export interface DeployData {
   readonly comparisons: readonly Comparison[];
 }
 
+/** Shares of one core. */
+export interface IdleEntrance {
+  readonly build: string;
+  readonly proxy: string;
+  readonly routes: number;
+  readonly agentPercent: number;
+  readonly proxyPercent: number;
+}
+
+export const idleEntrancesBlock = (figures: readonly IdleEntrance[]): string =>
+  markdown([
+    ["build", "proxy", "routes", "agent, % of a core", "proxy, % of a core"],
+    ...figures.map((each) => [each.build, each.proxy, each.routes, fixed(each.agentPercent, 2), fixed(each.proxyPercent, 2)]),
+  ]);
+
 export const splitPercent = 5;
 
 export function deployBlock({ releases, shares, comparisons }: DeployData): string {

@@ -6,10 +6,8 @@ import { promisify } from "node:util";
 import { hostOf, type Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
 import { freePort, get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
-import { processOf } from "@aether/node/internal/agent/workloads/runtime/processes";
-import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import type { BenchOptions } from "../options.ts";
-import { cpuMsOf } from "../process-costs.ts";
+import { cpuMsOf, listProxyProcesses } from "../process-costs.ts";
 import { report } from "../stage.ts";
 import { sum } from "../statistics.ts";
 import type { Comparison, Round } from "./tables.ts";
@@ -67,7 +65,7 @@ async function compare(site: Site, service: string, { rounds, seconds }: BenchOp
     await site.until("HAProxy listens", () => get({ port }).catch(() => undefined));
     const { node, port: entrancePort } = site.entrances[0]!;
     const sides = [
-      { port: entrancePort, pids: haproxiesIn(site.proxyOf(node)!.pid), rounds: new Array<Round>() },
+      { port: entrancePort, pids: listProxyProcesses(site.proxyOf(node)!.pid), rounds: new Array<Round>() },
       { port, pids: [child.pid!], rounds: new Array<Round>() },
       { port: forwardingPort, pids: [child.pid!], rounds: new Array<Round>() },
     ] as const;
@@ -81,11 +79,6 @@ async function compare(site: Site, service: string, { rounds, seconds }: BenchOp
     child.kill("SIGKILL");
   }
 }
-
-const haproxiesIn = (session: number): readonly number[] =>
-  namesIn("/proc", /^\d+$/)
-    .map(Number)
-    .filter((pid) => processOf(pid)?.session === session && textIn(`/proc/${pid}/comm`) === "haproxy\n");
 
 async function wrk({ port, pids }: Proxy, service: string, seconds: number): Promise<Round> {
   const before = sum(pids.map(cpuMsOf));

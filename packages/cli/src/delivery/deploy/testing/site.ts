@@ -10,10 +10,12 @@ import { isFinal, type State } from "@aether/core/internal/delivery/deployment/t
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
+import { lockName } from "@aether/node/internal/agent/folder";
 import { ProxyFolder } from "@aether/node/internal/agent/helper-process/proxy-folder";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { parseProcess, type ProcessId } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { openHttpClient, type HttpClient } from "@aether/node/internal/cluster/client/http-client";
+import { readLockHolder } from "@aether/system/internal/lock";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Written } from "../../../base/context/api.ts";
 import { currentClient } from "../../../testing/many-settings.ts";
@@ -128,6 +130,9 @@ routes = [{ host = "${hostOf(service)}" }]`;
 
   /** The guard, which leads the proxy's process group. */
   proxyOf = (node: string): ProcessId | null => new ProxyFolder(this.#dataOf(node)).leaderOf("proxy");
+
+  /** Its pid. */
+  agentOf = async (node: string): Promise<number> => (await readLockHolder(join(this.#dataOf(node), lockName)))!.pid;
 
   /** `instance`: WORKLOAD.SLOT. Null also between two runs, when the agent has removed the file. */
   processOf(instance: string): ProcessId | null {
