@@ -54,7 +54,8 @@ async function measureShares(site: Site, { node, proxy }: Entrance, passes: numb
     await pause(passes * passMs);
     return (100 * (sum(pids.map(cpuMsOf)) - before)) / (passes * passMs);
   };
+  const agent = await site.agentOf(node);
   const proxies = listProxyProcesses(site.proxyOf(node)!.pid);
-  const [agentPercent, proxyPercent] = await Promise.all([percentOf([await site.agentOf(node)]), percentOf(proxies)]);
+  const [agentPercent, proxyPercent] = await Promise.all([percentOf([agent]), percentOf(proxies)]);
   return { proxy, agentPercent, proxyPercent };
 }
