@@ -12,13 +12,13 @@ import type { Task } from "./runtime.ts";
 import { collect } from "./testing/collect.ts";
 import { dataDirOf, disposeTask, taskOf } from "./testing/task.ts";
 
-const capture = vi.hoisted(() => ({ isBroken: false }));
+const capture = vi.hoisted(() => ({ firstStatement: "" }));
 vi.mock(import("./log-capture.ts"), async (original) => {
   const real = await original();
   return {
     ...real,
     get captureProgram() {
-      return capture.isBroken ? "exit 127" : real.captureProgram;
+      return capture.firstStatement + real.captureProgram;
     },
   };
 });
@@ -28,7 +28,7 @@ let launcher: Launcher;
 beforeEach(() => {
   task = taskOf();
   launcher = new Launcher(dataDirOf(task));
-  capture.isBroken = false;
+  capture.firstStatement = "";
 });
 afterEach(() => disposeTask(task));
 
@@ -58,6 +58,13 @@ it("each line has its time and stream, and the log has nothing but the program's
   const times = [before, ...(await readAll()).map(({ atMs }) => atMs), Date.now() + 1];
   expect(times).toEqual(times.toSorted((a, b) => a - b));
   expect((times[3] ?? 0) - before).toBeGreaterThan(300);
+});
+
+it("the capture starts beside the program's preparation, and the program waits for it", async () => {
+  capture.firstStatement = 'select(undef, undef, undef, 0.05) until -e "pid"; sleep 1;';
+  await start("echo first >&2; echo second");
+  await exit();
+  expect(await summarise()).toEqual(["stderr first", "stdout second"]);
 });
 
 it("the program gets no descriptor of the capture", async () => {
@@ -103,7 +110,7 @@ it("a capture that crashes leaves both pipes to dd", async () => {
 });
 
 it("without Perl both streams are kept, in their order and without marks", async () => {
-  capture.isBroken = true;
+  capture.firstStatement = "exit 127;";
   await start("echo one; echo two >&2; echo three");
   await exit();
   expect(await summarise()).toEqual(["null one", "null two", "null three"]);

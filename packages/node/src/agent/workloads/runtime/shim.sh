@@ -46,11 +46,8 @@ if [ -p /proc/self/fd/4 ]; then
   exec >/proc/self/fd/8 5>/proc/self/fd/4 7>/proc/self/fd/6
   { trap '' TERM HUP; exec <&8 8<&- >/dev/null 3>&- 5>&-; capture "$6"; } &
   exec 4<&- 7>&- 8<&-
-  read -r streams <&6
-  exec 6<&-
-  [ "$streams" = apart ] || exec 5>&1
   run "$@"
-  exec >&- 5>&-
+  exec >&- 5>&- 6<&-
   until wait; do :; done
 else
   # Here-documents are files in bash before 5.1.

@@ -12,6 +12,9 @@
   cd "$cwd"
   read -r stat </proc/self/stat
   echo "$stat" >"$pid_file"
+  # The capture has started beside the steps above. The program waits for it, so that its two streams keep their order in the log.
+  if read -r streams 2>/dev/null <&6 && [ "$streams" != apart ]; then exec 5>&1; fi
+  exec 6<&-
   unset OLDPWD
   umask 022
   # No variable of this script is used from here on, since the workload's may have the same names.
