@@ -18,6 +18,7 @@ import {
   type ComposeInput,
   type Imported,
 } from "@aether/node/internal/delivery/compose/to-blueprint";
+import type { Pins } from "../../workloads/workload/pin.ts";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { readClusterState } from "./cluster-state.ts";
 import { readSecretVariables } from "./cluster-secrets.ts";
@@ -35,7 +36,7 @@ export interface ComposeBlueprint extends Blueprint {
   /** What has become of binds, ports and names. Call it after `forCluster`. */
   readonly listPlanLines: () => readonly string[];
   /** The blueprint as this cluster can take it. Only its warnings hold there. */
-  readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
+  readonly forCluster: (api: Api, ownTenant?: string, pins?: Pins) => Promise<Blueprint>;
 }
 
 /** The cluster's secrets are read first, because a project may demand a variable that only they have. */
@@ -67,10 +68,10 @@ export function prepareProject(
 ): ComposeBlueprint {
   let imported = orRefuse(() => convertDraft(input));
   const draft = completeBlueprint(imported);
-  const convert = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
+  const convert = async (api: Api, ownTenant: string | undefined, pins: Pins | undefined): Promise<Blueprint> => {
     const cluster = await readClusterState(api, draft, ownTenant);
     refuseUnset([...input.project.unset, ...findDroppedVariables(input, cluster)]);
-    const images = await findImages(locateBlueprint(imported), shell, { api, tenant: draft.tenant ?? ownTenant });
+    const images = await findImages(locateBlueprint(imported), shell, { api, tenant: draft.tenant ?? ownTenant, pins });
     imported = orRefuse(() => convertForCluster({ input, draft: imported, cluster }, images));
     const blueprint = completeBlueprint(imported);
     if (hasPrivateKey(blueprint)) await warnOfClearTraffic(api, shell);
@@ -86,7 +87,7 @@ export function prepareProject(
       if (closed.length > 0) await confirm(shell, printable(closed.map(({ text }) => text).join("; ")), isAgreed);
     },
     listPlanLines: () => listPlanLines(imported).map(printable),
-    forCluster: (api, ownTenant) => (fitted ??= convert(api, ownTenant)),
+    forCluster: (api, ownTenant, pins) => (fitted ??= convert(api, ownTenant, pins)),
   };
 }
 

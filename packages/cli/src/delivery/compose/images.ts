@@ -8,7 +8,13 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { buildForNodes, readArchiveSettings } from "../../workloads/artifact/image-processors.ts";
 import { readKnownProcessors } from "../../workloads/artifact/processors.ts";
 import { readRegistrySettings, type AskingCluster } from "../../workloads/registry/image-settings.ts";
+import { pinTag, type Pins } from "../../workloads/workload/pin.ts";
 import type { ServiceImage, ServiceImages } from "@aether/node/internal/delivery/compose/convert/conversion";
+
+interface Cluster extends AskingCluster {
+  /** Of the deployment that follows. It then asks for no tag again, and runs the very images whose settings were read. */
+  readonly pins: Pins | undefined;
+}
 
 const partsOf = ({ services, jobs = [] }: Blueprint) => [...services, ...jobs];
 
@@ -16,14 +22,18 @@ export const unreadImages = (blueprint: Blueprint, fault: string): ServiceImages
   new Map(partsOf(blueprint).map(({ name }) => [name, { fault }]));
 
 /** The blueprint's paths are absolute. A build that fails ends a deployment, and is only a fault of an import. */
-export async function readImages(blueprint: Blueprint, shell: Shell, cluster?: AskingCluster): Promise<ServiceImages> {
+export async function readImages(blueprint: Blueprint, shell: Shell, cluster?: Cluster): Promise<ServiceImages> {
   const readings = new Map<string, Promise<ServiceImage>>();
   const readOnce = (source: string, read: () => Promise<ImageSettings>): Promise<ServiceImage> => {
     return readings.getOrInsertComputed(source, () => read().then((settings) => ({ settings }), asFault));
   };
+  const readFromRegistry = async (name: string): Promise<ImageSettings> => {
+    const pinned = cluster?.pins && (await pinTag(name, cluster.tenant, cluster.api, shell, cluster.pins));
+    return readRegistrySettings(pinned ?? name, shell, cluster);
+  };
   const readImage = async ({ file, sources }: ParsedWorkload): Promise<ServiceImage> => {
     const { from, text = "" } = sources.find(({ key }) => key === "image") ?? {};
-    if (from === "registry") return readOnce(text, () => readRegistrySettings(text, shell, cluster));
+    if (from === "registry") return readOnce(text, () => readFromRegistry(text));
     if (from === "file") return readOnce(text, () => readArchiveSettings(text));
     if (from !== "build") return asFault(usage("it is a stored artifact", ""));
     const nodes = async () =>

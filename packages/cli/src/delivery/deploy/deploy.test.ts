@@ -24,12 +24,15 @@ async function serveMovingTag(): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}/site:1`;
 }
 
-async function prepareFolder(folder: string, api: object) {
+async function prepareFolder(folder: string, api: object, file = "blueprint.toml") {
   const connection = { api: api as Api, context: { certificate: "" } } as Connection;
   const shell = { env: { PATH: folder }, home: folder, err: () => undefined } as unknown as Shell;
-  const parsed = parseEverydayLine(["deploy", join(folder, "blueprint.toml")]);
+  const parsed = parseEverydayLine(["deploy", join(folder, file)]);
   if (parsed?.kind !== "run") throw new Error("the line was not understood");
-  return prepareRequests(await readBlueprint(parsed.call, shell), { connection, call: parsed.call, shell });
+  const read = await readBlueprint(parsed.call, shell);
+  const pins = new Map();
+  const blueprint = "forCluster" in read ? await read.forCluster(connection.api, undefined, pins) : read;
+  return prepareRequests(blueprint, { connection, call: parsed.call, shell }, pins);
 }
 
 it("a tag is one digest for all services, in the plan and in the deployment", async () => {
@@ -46,6 +49,17 @@ it("a tag is one digest for all services, in the plan and in the deployment", as
 
   expect(digests).toHaveLength(4);
   expect(new Set(digests).size).toBe(1);
+});
+
+it("a Compose project is deployed with the digest that its tag had when the image's settings were read", async () => {
+  const folder = projectWith({ "compose.yaml": `services:\n  web: { image: "${await serveMovingTag()}" }\n` });
+  const api = {
+    call: async () => ({ featureLevel: 9, names: [], grants: [], isNetworkEnforced: true }),
+    bytes: async () => [Buffer.from('{"index":1,"nodes":[],"volumes":[],"services":[]}\n')],
+  };
+  const requests = await prepareFolder(folder, api, "compose.yaml");
+
+  expect(JSON.stringify(await requests.forPlan()).match(/sha256:\d+/g)).toEqual([`sha256:${"1".padStart(64, "0")}`]);
 });
 
 /** Each service runs on a node of its own name, which has this processor. */

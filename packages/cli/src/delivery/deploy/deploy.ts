@@ -51,11 +51,14 @@ export const run: Run = async (call, shell) => {
   const earlyWarnings = "forCluster" in blueprint && !isOffline ? undefined : warn(shell, fileWarnings(blueprint));
   if (isOffline) return previewOffline(blueprint, call, shell, earlyWarnings);
   return withConnection(call, shell, async (connection) => {
+    const pins: Pins = new Map();
     const fitted =
-      "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
+      "forCluster" in blueprint
+        ? await blueprint.forCluster(connection.api, await ownTenant(connection.context), pins)
+        : blueprint;
     const warningsOfFile = earlyWarnings ?? warn(shell, fileWarnings(fitted));
     // What would be refused is refused before anything is uploaded.
-    const requests = prepareRequests(fitted, { connection, call, shell });
+    const requests = prepareRequests(fitted, { connection, call, shell }, pins);
     const compared =
       "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, { dryRun: true, isQuiet: !isDry }) : undefined;
     await refuseNewPasswords(connection.api, compared ?? []);
@@ -186,8 +189,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
 }
 
 /** Both requests share what has been asked. So each tag costs one question, and what is deployed is what was planned. */
-export function prepareRequests(blueprint: Blueprint, following: Following) {
-  const pins: Pins = new Map();
+export function prepareRequests(blueprint: Blueprint, following: Following, pins: Pins) {
   return {
     forPlan: () => buildRequest(blueprint, following, pins, true),
     forDeployment: () => buildRequest(blueprint, following, pins, false),

@@ -76,15 +76,11 @@ export async function pinnedSpec(
       return { ...(await pinArchive(archive, `the image of ${text}`)), onlyOn: await readBuiltProcessors(archive) };
     }
     if (from === "registry") {
-      const { pinWorkloadImage } = await import("../registry/pin-image.ts");
       const { readRegistrySettings } = await import("../registry/image-settings.ts");
-      const owner = file.tenant ?? tenant;
-      const waiting = `waiting for the registry of ${printable(text)}`;
-      const pinTag = () => noteIfSlow(shell, waiting, pinWorkloadImage(text, owner, connection.api, shell));
-      const reference = await remembered(["tag", text, owner], pinTag);
+      const reference = await pinTag(text, file.tenant ?? tenant, connection.api, shell, known);
       // A name with a digest needs no answer from the registry.
       if (text.includes("@") && file.processors === undefined) return { content: { reference } };
-      const readSettings = () => noteIfSlow(shell, waiting, readRegistrySettings(reference, shell));
+      const readSettings = () => noteIfSlow(shell, waitingText(text), readRegistrySettings(reference, shell));
       return { content: { reference }, onlyOn: await expectProcessor(text, file, processors, readSettings) };
     }
     return { content: await pinStored(connection, file, { key, from, text }, knownImages[key]) };
@@ -111,6 +107,15 @@ export async function pinnedSpec(
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
+
+/** Asks the registry once in a command. */
+export async function pinTag(image: string, tenant: string | undefined, api: Api, shell: Shell, known: Pins): Promise<string> {
+  const { pinWorkloadImage } = await import("../registry/pin-image.ts");
+  const ask = () => noteIfSlow(shell, waitingText(image), pinWorkloadImage(image, tenant, api, shell));
+  return rememberIn(known)(["tag", image, tenant], ask);
+}
+
+const waitingText = (image: string): string => `waiting for the registry of ${printable(image)}`;
 
 /** Spares {@link pinnedSpec} its requests for what this workload runs today. Undefined: it is new. */
 export function rememberTemplate(known: Pins, fullName: string, template: Template | undefined): void {
