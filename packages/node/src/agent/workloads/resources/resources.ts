@@ -7,7 +7,7 @@ import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { artifactsStillNeeded } from "@aether/core/internal/workloads/spec/artifacts";
 import { listTriedNeeds } from "@aether/core/internal/workloads/spec/needs";
-import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
+import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import { MountInTheWay } from "@aether/system/internal/mounts";
 import type { NodeNames } from "../../delivery/dns/node-names.ts";
 import type { PrivatePorts } from "../private-ports/private-ports.ts";
@@ -135,8 +135,10 @@ export class Resources {
   discardNewVolumes = (assignment: Assignment): Promise<void> => discardNewVolumes(this.#sources, assignment);
 
   async drain(task: Task, isOver: () => boolean): Promise<void> {
+    const runtime = await this.#sources.runtimes.of(task);
+    if (successorsInView.has(this.#sources.view(), `${task.workload}.${task.slot}`)) runtime.prepareSuccessor?.(task);
     // A guest that has migrated away finishes no request here.
-    if ((await (await this.#sources.runtimes.of(task)).isPaused?.(task)) !== true) await this.#sources.names.drain(task, isOver);
+    if ((await runtime.isPaused?.(task)) !== true) await this.#sources.names.drain(task, isOver);
   }
 
   async findRefusal(assignment: Assignment): Promise<string | null> {

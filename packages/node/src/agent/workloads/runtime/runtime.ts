@@ -170,6 +170,8 @@ export interface Runtime {
   prepare(task: Task, signal: AbortSignal): Promise<void>;
   /** The part of `prepare` that may run beside an earlier revision in the same folder. With `mounted` it checks the image's VOLUMEs. */
   loadImage?(user: ImageUser, signal: AbortSignal, mounted?: MountedPaths): Promise<void>;
+  /** The task is about to stop for a placement on this node. Begins what shortens that one's start, and waits for nothing. */
+  prepareSuccessor?(task: Task): void;
   /** Also after an exit. What it starts outlives the agent. */
   start(task: Task, inputs: Inputs): Promise<void>;
   /** `absent`: it was never started. */

@@ -12,6 +12,7 @@ export interface Engine {
   prepare(task: Task): Promise<void>;
   /** Replaces the task's container by a new one with the same files, and runs that under the launcher. Resolves when that has had a process. */
   run(task: Task, inputs: Inputs, origin: Origin): Promise<void>;
+  prepareSuccessor?(task: Task): void;
   /** The launcher's observation, completed. */
   observe(task: Task, seen: Observation): Promise<Observation>;
   /** The container's first process, while the launcher runs the task. */

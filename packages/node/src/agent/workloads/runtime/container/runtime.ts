@@ -111,6 +111,8 @@ export class ContainerRuntime implements Runtime {
     if (source !== undefined) await inputs.joinNetwork?.({ kind: "host", source });
   }
 
+  prepareSuccessor = (task: Task): void => this.#engine.prepareSuccessor?.(task);
+
   /** The private network knows a container with the node's network by its cgroup, as it knows a process. */
   sourceAddressOf = async (task: Task): Promise<string | undefined> =>
     task.template.container?.hostNetwork === true ? undefined : this.#engine.sourceAddressOf(task);

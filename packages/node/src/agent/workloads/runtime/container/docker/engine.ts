@@ -26,7 +26,7 @@ import { readSubnets } from "./networks.ts";
 import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
 import { hasOwnInterface } from "../../own-interface.ts";
-import { createHolder, removeHolder, startHolder } from "./holder.ts";
+import { createHolder, removeHolder, startHolder, startSpareHolder } from "./holder.ts";
 import { requireVlan } from "../../vlan.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
@@ -95,6 +95,10 @@ export class DockerEngine implements Engine {
     await Promise.allSettled([joining, launching]);
     await launching;
     await this.#awaitStart(task);
+  }
+
+  prepareSuccessor(task: Task): void {
+    if (hasOwnInterface(task)) startSpareHolder(task);
   }
 
   async #launch(task: Task, inputs: Inputs, { image, mayHaveKeptFiles }: Origin, joining: Promise<void>): Promise<void> {

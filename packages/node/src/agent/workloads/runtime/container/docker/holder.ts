@@ -1,42 +1,109 @@
 /**
  * The holder of a container's interface in the private network. Docker cannot start a container in a namespace that the agent has made, but
  * in that of another container. So a sleeping one starts without a network, gets the interface, and shares it, with its hosts and resolv.conf.
+ *
+ * A holder takes longer to start than the container. So while an instance stops for an update, a spare holder starts for its successor.
  */
+import { appendFile } from "node:fs/promises";
+import { dirname } from "node:path";
 import { Readable } from "node:stream";
+import { isDeepStrictEqual } from "node:util";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { hostNameOf, listHostEntries, listNameservers } from "../../own-interface.ts";
 import type { Task } from "../../runtime.ts";
 import { containerName } from "../podman.ts";
 import { findSystemProgram, listSystemFolders } from "../system-programs.ts";
 import { docker, expectSuccess, ifStatus, inspect } from "./api.ts";
 
+interface Holder {
+  readonly State: { readonly Pid: number };
+  readonly HostsPath: string;
+}
+
+interface Spare {
+  readonly config: object;
+  readonly isStarted: Promise<boolean>;
+  readonly expiry: NodeJS.Timeout;
+}
+
 /** It has no files. The holder runs the node's own `sleep`, so that nothing needs a registry. */
 const image = "localhost/aether-holder";
 /** A tar archive ends with two blocks of zeros. */
 const emptyArchiveBytes = 1_024;
+/** A successor that has not come by then may never come. */
+const spareMs = 60_000;
 
 let importing: Promise<string> | undefined;
+/** By their containers' names. */
+const spares = new Map<string, Spare>();
 
 export const holderName = (task: Task): string => `${containerName(task)}-network`;
+
+const spareName = ({ workload, slot, folder }: Task): string =>
+  `${containerName({ id: `${workload}.${slot}`, folder: dirname(folder) })}-network`;
 
 /** Resolves with the image's id. */
 export const ensureHolderImage = (): Promise<string> => (importing ??= importImage().finally(() => (importing = undefined)));
 
 export async function createHolder(task: Task): Promise<void> {
-  await ensureHolderImage();
-  await docker("POST", `/containers/create?name=${holderName(task)}`, { json: buildConfig(task) });
+  if (!(await takeSpare(task))) await create(holderName(task), buildConfig(task));
 }
 
 /** Resolves with the pid of its process. */
 export async function startHolder(task: Task): Promise<number> {
-  await docker("POST", `/containers/${holderName(task)}/start`);
-  const { State } = await inspect<{ readonly State: { readonly Pid: number } }>(`/containers/${holderName(task)}/json`);
+  // 304: it was a spare, and runs already.
+  await docker("POST", `/containers/${holderName(task)}/start`).catch(ifStatus(304));
+  const { State, HostsPath } = await inspect<Holder>(`/containers/${holderName(task)}/json`);
   if (State.Pid === 0) throw new Error(`the container that holds its network has ended; see: docker inspect ${holderName(task)}`);
+  // The agent writes these itself, because a spare is made before the task has its address.
+  const lines = listHostEntries(task).map((entry) => entry.replace(/^([^:]+):(.+)$/, "$2\t$1\n"));
+  await appendFile(HostsPath, lines.join(""));
   return State.Pid;
 }
 
 export async function removeHolder(task: Task): Promise<void> {
-  await docker("DELETE", `/containers/${holderName(task)}?force=1`).catch(ifStatus(404));
+  await remove(holderName(task));
+  // An earlier agent may have left one.
+  if (!spares.has(spareName(task))) await remove(spareName(task));
 }
+
+/** For the next placement of the task's instance. A failure only means that this gets a holder in the usual way. */
+export function startSpareHolder(task: Task): void {
+  const name = spareName(task);
+  if (spares.has(name)) return;
+  const config = buildConfig(task);
+  const start = async (): Promise<void> => {
+    await create(name, config);
+    await docker("POST", `/containers/${name}/start`);
+  };
+  const isStarted = succeeds(start());
+  const expire = (): void => {
+    spares.delete(name);
+    void isStarted.then(() => succeeds(remove(name)));
+  };
+  spares.set(name, { config, isStarted, expiry: setTimeout(expire, spareMs).unref() });
+}
+
+/** Whether a spare has become the task's holder. One with another host name or other DNS servers is removed. */
+async function takeSpare(task: Task): Promise<boolean> {
+  const name = spareName(task);
+  const spare = spares.get(name);
+  if (spare === undefined) return false;
+  clearTimeout(spare.expiry);
+  const fits = (await spare.isStarted) && isDeepStrictEqual(spare.config, buildConfig(task));
+  const isTaken = fits && (await succeeds(docker("POST", `/containers/${name}/rename?name=${holderName(task)}`)));
+  // Until now the entry has kept the predecessor's removal from deleting the spare.
+  spares.delete(name);
+  if (!isTaken) await remove(name);
+  return isTaken;
+}
+
+async function create(name: string, json: object): Promise<void> {
+  await ensureHolderImage();
+  await docker("POST", `/containers/create?name=${name}`, { json });
+}
+
+const remove = (name: string) => docker("DELETE", `/containers/${name}?force=1`).catch(ifStatus(404));
 
 /** Docker refuses while another agent's holder has it. */
 export async function removeHolderImage(): Promise<void> {
@@ -63,7 +130,6 @@ const buildConfig = (task: Task): object => ({
   HostConfig: {
     NetworkMode: "none",
     Dns: listNameservers(task),
-    ExtraHosts: listHostEntries(task),
     RestartPolicy: { Name: "no" },
     LogConfig: { Type: "none" },
     Init: false,
