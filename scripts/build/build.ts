@@ -14,7 +14,7 @@ import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bu
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
 import { mcpEffect } from "./mcp-effect.ts";
-import { packedUndici } from "./packed-undici.ts";
+import { packedUndici, packText } from "./packed.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
@@ -58,7 +58,7 @@ const consolePage = await bundleConsole();
 const embedPage = (filter: RegExp, { texts }: typeof page): Plugin => ({
   name: "embed-page",
   setup(plugin) {
-    const contents = `export const bundlePage = async () => (${JSON.stringify({ texts })});`;
+    const contents = `export const bundlePage = async () => JSON.parse(${packText(JSON.stringify({ texts }))});`;
     plugin.onLoad({ filter }, () => ({ contents }));
   },
 });
@@ -151,7 +151,7 @@ async function carriedProgram(entry: string, filter: RegExp, name: string) {
     minify: true,
     write: false,
   });
-  const contents = `export const ${name} = ${JSON.stringify(outputFiles[0]?.text)};`;
+  const contents = `export const ${name} = ${packText(outputFiles[0]?.text ?? "")};`;
   const plugin: Plugin = { name, setup: (builder) => builder.onLoad({ filter }, () => ({ contents })) };
   return { plugin, metafile };
 }
@@ -175,7 +175,13 @@ const metafiles = [
   }),
   await bundle(["aetherd"], "packages/node", {
     ...resident,
-    plugins: [requireBuiltins, composeConverter.plugin, hashThread.plugin, embedPage(/dashboard-page\/bundle\.ts$/, page)],
+    plugins: [
+      requireBuiltins,
+      composeConverter.plugin,
+      hashThread.plugin,
+      packedUndici,
+      embedPage(/dashboard-page\/bundle\.ts$/, page),
+    ],
   }),
   await bundle(["daemon/aetherd-agent"], "packages/node", {
     ...resident,

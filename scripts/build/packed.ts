@@ -1,11 +1,19 @@
 /**
- * An agent keeps its source in memory, and undici would add a third to it. Only agents with a log sink or a bucket use the library, so
- * their build carries it compressed, and unpacks it at the first request.
+ * A daemon keeps its whole source in memory. So it carries the large parts that few daemons need compressed, and unpacks each at its first
+ * use: undici, the dashboard's page, and the programs that it starts.
  */
 import { brotliCompressSync, constants } from "node:zlib";
 import { build, type Plugin } from "esbuild";
 
+/** An expression whose value is `text`. */
+export function packText(text: string): string {
+  // The highest quality would take seconds of every build.
+  const packed = brotliCompressSync(text, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } }).toString("base64");
+  return `require("node:zlib").brotliDecompressSync(Buffer.from("${packed}", "base64")).toString()`;
+}
+
 const namespace = "packed-undici";
+let undici: Promise<string> | undefined;
 
 export const packedUndici: Plugin = {
   name: namespace,
@@ -13,7 +21,7 @@ export const packedUndici: Plugin = {
     plugin.onResolve({ filter: /^undici$/ }, ({ path }) => ({ namespace, path }));
     plugin.onLoad({ namespace, filter: /./ }, async () => ({
       contents: `
-        const source = require("node:zlib").brotliDecompressSync(Buffer.from("${await pack()}", "base64")).toString();
+        const source = ${await (undici ??= packUndici())};
         const library = { exports: {} };
         const load = require("node:vm").compileFunction(source, ["module", "exports", "require"], { filename: "undici" });
         load(library, library.exports, process.getBuiltinModule);
@@ -22,7 +30,7 @@ export const packedUndici: Plugin = {
   },
 };
 
-async function pack(): Promise<string> {
+async function packUndici(): Promise<string> {
   const { outputFiles } = await build({
     absWorkingDir: import.meta.dirname,
     entryPoints: ["undici"],
@@ -32,6 +40,5 @@ async function pack(): Promise<string> {
     minifySyntax: true,
     write: false,
   });
-  // The highest quality would take seconds of every build.
-  return brotliCompressSync(outputFiles[0]?.text ?? "", { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } }).toString("base64");
+  return packText(outputFiles[0]?.text ?? "");
 }
