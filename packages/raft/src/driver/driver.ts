@@ -43,6 +43,8 @@ export interface DriverParts {
 export interface Driver extends RaftNode {
   /** An address became known or changed outside the log: look all of them up again. */
   refreshPeers(): void;
+  /** Asks for pre-votes now, as the election timeout would. A member that hears a leader does not answer. */
+  campaign(): void;
 }
 
 /**

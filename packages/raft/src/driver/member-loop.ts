@@ -173,6 +173,10 @@ export class MemberLoop implements Driver {
     if (this.#stopped === null) this.#peers.refresh();
   }
 
+  campaign(): void {
+    this.#step({ k: "campaign" });
+  }
+
   stop(): Promise<void> {
     this.#stopped ??= this.#shutDown();
     return this.#stopped;

@@ -14,6 +14,7 @@ import { openEventStore, StateLost } from "@aether/store/internal/events/open";
 import type { EventStore, EventStoreOptions, LogRetention, Submission } from "@aether/store/internal/types";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import { sharedTimer } from "../../host/shared-timer.ts";
+import { hastenFirstElection } from "./first-election.ts";
 
 /** What Raft starts from, as it was found in a log that opened intact or with only a torn tail. */
 type Boot = Extract<OpenVerdict, { v: "clean" | "tornTail" }>["boot"];
@@ -103,6 +104,7 @@ export async function startMember<T extends Transport>(p: MemberParts<T>): Promi
     options: { ...defaultDriverOptions, ...p.raft(store), onFatal: p.onFatal },
   });
   store.attach(driver);
+  hastenFirstElection(driver, sharedTimer);
   // A node's row has its address, so Raft must look its peers up again when one changes.
   const unsubscribe = store.onApplied((changed) => {
     if (changed === null) return driver.refreshPeers();
