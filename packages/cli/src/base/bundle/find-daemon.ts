@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Daemon } from "@aether/cloud/internal/local/instance";
-import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
+import { agentProgramBeside } from "@aether/node/internal/base/process/agent-program";
+import { agentNodeOptions, daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { exit, Failure } from "../terminal/failure.ts";
 
 /**
@@ -22,4 +23,10 @@ export function findDaemon(): Daemon {
     );
   }
   return { node: process.execPath, nodeOptions: daemonNodeOptions, entry };
+}
+
+/** The agent's own bundle. aetherd.js would hand over to it, but only after Node has parsed all of a member's code. */
+export function findAgent(): Daemon {
+  const { node, entry } = findDaemon();
+  return { node, nodeOptions: agentNodeOptions, entry: agentProgramBeside(entry) ?? entry };
 }

@@ -14,10 +14,9 @@ import { caFile, pairOf } from "../pki/pki.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import { refuseHalfRecovered } from "../home/recover-journal.ts";
 import { exit, Failure } from "../terminal/failure.ts";
-import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { isLock, takeLock } from "@aether/system/internal/lock";
 import { isMountPointOfAnyProcess } from "@aether/system/internal/process-table";
-import { findDaemon } from "../bundle/find-daemon.ts";
+import { findAgent, findDaemon } from "../bundle/find-daemon.ts";
 
 const graceMs = 15_000;
 /** A killed command may take a moment to be gone. */
@@ -38,7 +37,7 @@ export const localAgentProvider = (name: string, { root }: ClusterFolder, agents
   makeLocalProvider({
     cluster: name,
     ...agentFoldersOf(root),
-    daemon: { ...findDaemon(), nodeOptions: agentNodeOptions },
+    daemon: findAgent(),
     graceMs,
     agentsJoin,
     beforeDelete: async (dataDir) => {

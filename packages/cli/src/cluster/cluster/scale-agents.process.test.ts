@@ -42,6 +42,7 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
 
   it("come with their members and by --agents, also when the command is killed", async () => {
     expect(await aether("cluster bootstrap --config FILE")).toContain("1 agent started");
+    expect(records()[0]?.program?.entry).toMatch(/aetherd-agent\.js$/);
     expect(await aether("cluster scale --agents 101", exit.usage)).toContain("from 0 to 100");
     const killed = operator.begin(["cluster", "scale", "--agents", "2"]);
     await killed.sees("starting agents");

@@ -55,7 +55,7 @@ export async function untilNone(
 ): Promise<void> {
   let fewest = Infinity;
   const report = (text: string): void => w.inform(`${text} (until ${what})`);
-  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, inform: report, hint, waitsOut: isNotReady }, async () => {
+  await waitFor({ what, withinMs: w.withinMs, inform: report, hint, waitsOut: isNotReady }, async () => {
     const left = await pending();
     const advanced = left.length < fewest;
     fewest = Math.min(fewest, left.length);
