@@ -8,10 +8,24 @@ import { failureMessage, runTool, type ToolError } from "../tool.ts";
 import { bareOptions, qemu } from "./qemu-command.ts";
 
 /**
- * At the reset vector: `mov ecx, 2^27; again: dec ecx; jnz again; mov al, 21; out 0xf4, al; hlt`. A processor needs a tenth of a
- * second; a KVM that interprets the instructions does not finish in time. QEMU then exits with 2 × 21 + 1.
+ * The guest times a short loop. A processor needs a few cycles for each turn, and a KVM that interprets the instructions needs thousands.
+ * The limit is 128. A busy host may interrupt the guest, so it has eight tries. QEMU exits with twice the value that is written, plus 1.
  */
-const firmwareCode = "66b900000008664975fcb015e6f4f4";
+const firmwareCode = [
+  "b308", // mov bl, 8
+  "0f31 6689c6", // try: rdtsc; mov esi, eax
+  "66b900400000", // mov ecx, 2^14
+  "6649 75fc", // turn: dec ecx; jnz turn
+  "0f31 6629f0", // rdtsc; sub eax, esi
+  "663d00002000", // cmp eax, 2^21
+  "b015 7206", // mov al, 21; jb end
+  "b016 fecb 75dc", // mov al, 22; dec bl; jnz try
+  "e6f4 f4", // end: out 0xf4, al; hlt
+];
+const codeAt = 0xff_c0;
+/** A processor begins here, where there is room only for a jump to the code. */
+const resetVectorAt = 0xff_f0;
+const jumpToCode = "ebce";
 const firmwareExitCode = 43;
 const timeoutMs = 4_000;
 
@@ -28,7 +42,10 @@ export async function kvmWorks(dataDir: string): Promise<boolean> {
 
 export async function runsGuest(accelerator: string, timeout: number): Promise<boolean> {
   await using folder = await mkdtempDisposable(join(tmpdir(), "aether-kvm-"));
-  await writeFile(join(folder.path, "firmware"), Buffer.alloc(0x1_00_00).fill(firmwareCode, 0xff_f0, "hex"));
+  const firmware = Buffer.alloc(0x1_00_00);
+  firmware.write(firmwareCode.join("").replaceAll(" ", ""), codeAt, "hex");
+  firmware.write(jumpToCode, resetVectorAt, "hex");
+  await writeFile(join(folder.path, "firmware"), firmware);
   const machine = ["-accel", accelerator, "-cpu", "max", "-machine", "q35", "-m", "16", "-no-reboot", "-bios", "firmware"];
   return await runTool(qemu, [...bareOptions, ...machine, "-device", "isa-debug-exit,iobase=0xf4"], {
     cwd: folder.path,
