@@ -65,6 +65,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   "waits-process": waitsBlock,
   "waits-upgrade": waitsBlock,
   "waits-hosts": waitsBlock,
+  "waits-local": waitsBlock,
   compose: waitsBlock,
   fairness: fairnessBlock,
   sites: sitesBlock,

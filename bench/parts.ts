@@ -43,7 +43,13 @@ import type { Scene, Stage } from "./stage.ts";
 import { measureStartup } from "./startup/measure.ts";
 import { measureTelemetry } from "./telemetry/measure.ts";
 import { measureVolumes } from "./volumes/measure.ts";
-import { measureDeploymentWaits, measureHostWaits, measureProcessWaits, measureUpgradeWaits } from "./waits/measure.ts";
+import {
+  measureDeploymentWaits,
+  measureHostWaits,
+  measureLocalWaits,
+  measureProcessWaits,
+  measureUpgradeWaits,
+} from "./waits/measure.ts";
 
 export interface Part<P extends PartName = PartName> {
   readonly name: P;
@@ -146,6 +152,15 @@ export const parts: readonly Part[] = [
     quickMinutes: 6,
     scene: null,
     measure: measureNomad,
+  }),
+  part({
+    name: "waits-local",
+    about: "a bootstrap of three local nodes",
+    minutes: 1,
+    quickMinutes: 0.5,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureLocalWaits,
   }),
   part({
     name: "waits-deployments",

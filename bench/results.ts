@@ -254,6 +254,7 @@ export interface Results {
   readonly "waits-process": WaitsData;
   readonly "waits-upgrade": WaitsData;
   readonly "waits-hosts": WaitsData;
+  readonly "waits-local": WaitsData;
   readonly compose: WaitsData;
   readonly fairness: FairnessData;
   readonly sites: SitesData;

@@ -25,6 +25,20 @@ type Time = Omit<Sample, "side">;
 const pollMs = 20;
 const milestoneMsMax = 120_000;
 
+/** The bootstrap of three local nodes with agents and entrances. */
+export function measureLocalWaits(stage: Stage): Promise<WaitsData> {
+  return takeTurns(stage, withOwnBuild(stage.options.builds), ({ program }) => {
+    const { operator } = new ExampleSite();
+    stage.watch({ stop: () => operator.dispose() });
+    operator.command = commandOf(program);
+    // A user's daemons start without compiled code.
+    operator.env["NODE_COMPILE_CACHE"] = "";
+    return timeCommand(operator, ["cluster", "bootstrap", "--config", operator.file], waitRows.local, {
+      [`${waitRows.local}, until it takes writes`]: (running) => running.stderr().includes("initialise the store"),
+    });
+  });
+}
+
 export function measureDeploymentWaits(stage: Stage): Promise<WaitsData> {
   return takeTurns(stage, withOwnBuild(stage.options.builds), async (build) => {
     const site = await startSite(stage, build);

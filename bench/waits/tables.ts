@@ -17,6 +17,7 @@ export interface WaitsData {
 }
 
 export const waitRows = {
+  local: "a local cluster's start",
   deployment: "a first deployment, until its URL is printed",
   rollback: "a rollback, until visitors get it",
   process: "command until a process runs",
