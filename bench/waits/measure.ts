@@ -34,7 +34,7 @@ export function measureLocalWaits(stage: Stage): Promise<WaitsData> {
     // A user's daemons start without compiled code.
     operator.env["NODE_COMPILE_CACHE"] = "";
     return timeCommand(operator, ["cluster", "bootstrap", "--config", operator.file], waitRows.local, {
-      [`${waitRows.local}, until it takes writes`]: (running) => running.stderr().includes("initialise the store"),
+      [`${waitRows.local}, until it takes writes`]: (running) => running.stderr().includes("verify readiness"),
     });
   });
 }
