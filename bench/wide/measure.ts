@@ -4,9 +4,9 @@
  * dashboard, at each size of scene.ts. `--only` is a regular expression for the names of reads, such as "^(mcp|view) ", and of walks, such as
  * "walk git".
  *
- * The rows that lose most time at the last size come first. The baseline of a route or a tool is one small request. That of a command or a
- * view is Node's start with one such request, unless plain tools do the same by hand. The CPU time is that of the client and the members,
- * which a busy computer changes less.
+ * The rows that lose most time at the last size come first. The baseline of a route or a tool is one small request, and that of a
+ * view a new tab with one. That of a command is Node's start with one, unless plain tools do the same by hand. The CPU time is that of the
+ * client, without Chromium, and of the members. A busy computer changes it less.
  */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -28,7 +28,7 @@ import { median } from "../statistics.ts";
 import { coverage } from "./coverage.ts";
 import { routePaths, toolCalls, viewNames } from "./reads.ts";
 import { assistantEnv, growTo, operator, runLine, runScript, startScene } from "./scene.ts";
-import { openView } from "./views.ts";
+import { openSmallFile, openView } from "./views.ts";
 import { walks, type Step } from "./walks.ts";
 
 interface Cost {
@@ -114,13 +114,14 @@ async function measureReads(size: number, { api }: Connection, startMs: number):
     });
 }
 
-async function measureViews(size: number, baselineMs: number): Promise<void> {
+async function measureViews(size: number): Promise<void> {
   const wanted = viewNames.filter((name) => isWanted(`view #/${name}`));
   if (wanted.length === 0) return;
   await using browser = await openBrowser();
   if (browser === undefined) throw new Error("chromium must be on the PATH: apt install chromium");
   const first = await Tab.open(browser, (await runCommand("dashboard --print")).trim());
   await first.page.locator(".verdict").waitFor();
+  const baselineMs = (await measure(() => openSmallFile(first), 3)).wallMs;
   for (const name of wanted)
     await addRow(`view #/${name}`, size, async () => {
       let note = "";
@@ -133,11 +134,12 @@ async function measureWalk(steps: readonly Step[], id: string, size: number, sta
   const sinkUrl = `http://127.0.0.1:${(sink.address() as AddressInfo).port}`;
   let kept = "";
   const fill = (line: string): string => line.replaceAll("{id}", id).replaceAll("{kept}", kept).replaceAll("{sink}", sinkUrl);
-  for (const { line, before, byHand, keeps, isOfAssistant } of steps)
+  for (const { line, before, byHand, keeps, isOfAssistant, isRead } of steps)
     await addRow(`aether ${line}`, size, async () => {
       if (before !== undefined) await runScript(fill(before));
+      const options = { isRead, env: isOfAssistant && assistantEnv };
       let output = "";
-      const cost = await measure(async () => (output = await runCommand(fill(line), { env: isOfAssistant && assistantEnv })));
+      const cost = await measure(async () => (output = await runCommand(fill(line), options)));
       if (keeps !== undefined) kept = keeps.exec(output)?.[0] ?? "";
       if (byHand === undefined) return { ...cost, baselineMs: startMs, note: "" };
       return { ...cost, baselineMs: (await measure(() => runScript(fill(byHand)))).wallMs, note: "baseline by hand" };
@@ -178,7 +180,7 @@ try {
     await growTo(size, connection.api);
     const startMs = (await measure(() => requestFromNewNode(connection), 5)).wallMs;
     await measureReads(size, connection, startMs);
-    await measureViews(size, startMs);
+    await measureViews(size);
     for (const [place, [name, steps]] of [...walks].entries())
       if (isWanted(`walk ${name}`)) await measureWalk(steps, `w${place}-${size}`, size, startMs);
   }

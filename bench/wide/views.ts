@@ -23,3 +23,9 @@ export async function openView(first: Tab, name: string): Promise<string> {
     await page.close();
   }
 }
+
+/** The baseline of a view: a new tab with one small file of the same member. */
+export async function openSmallFile(first: Tab): Promise<void> {
+  await using page = await first.page.context().newPage();
+  await page.goto(new URL("/icon.svg", first.page.url()).href);
+}

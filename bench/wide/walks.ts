@@ -16,6 +16,8 @@ export interface Step {
   /** Looked for in the command's output. */
   readonly keeps?: RegExp;
   readonly isOfAssistant?: true;
+  /** Its exit code is a part of its answer. */
+  readonly isRead?: true;
 }
 
 const restic = "restic --quiet --repo by-hand-repository --password-file password";
@@ -55,7 +57,7 @@ const lines: Readonly<Record<string, readonly (string | Step)[]>> = {
     "app stop shop",
     "app start shop",
     "service show shop/web",
-    "network check shop/web shop/web",
+    { line: "network check shop/web shop/web", isRead: true },
     "ingress maintenance on shop",
     "ingress maintenance off shop",
     "app access grant shop --host-network",
