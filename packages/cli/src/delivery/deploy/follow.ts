@@ -221,8 +221,8 @@ async function describeRestored({ api }: Connection, deployment: DeploymentShown
 }
 
 /** The last log lines of the instance that the deployment's failure reason names. */
-async function lastLines(connection: Connection, { workload, reason }: DeploymentShown): Promise<readonly string[]> {
-  const job = /^job (\S+) /.exec(reason)?.[1];
+async function lastLines(connection: Connection, deployment: DeploymentShown): Promise<readonly string[]> {
+  const { workload, reason, cancelledByJob: job } = deployment;
   const { instances = [], earlier = [] } = (await orNull(readWorkload(connection.api, job ?? workload))) ?? {};
   const named = [...instances, ...(job === undefined ? earlier : [])].filter(({ name }) => reason.split(/[\s:;]/).includes(name));
   const culprit = named.find(({ restarts }) => restarts > 0) ?? named[0];

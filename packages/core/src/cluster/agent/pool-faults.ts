@@ -1,6 +1,7 @@
 /** The alerts about a node's storage pools, from what its agent reports. */
 import type { Condition } from "../../kernel/condition.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
 
 export const poolFaultsOf = (row: AgentRow | undefined) =>
@@ -31,17 +32,18 @@ export const snapshotOverflowed: Condition<AgentRow> = {
   severity: "warning",
   forMs: 0,
   effect: "redundancy",
-  check(row, node) {
-    const [volume, name] =
+  check(row, node, world) {
+    const [id = "", name] =
       poolFaultsOf(row)
         .flatMap(({ lostSnapshots }) => lostSnapshots)[0]
         ?.split("@") ?? [];
     if (name === undefined) return null;
+    const volume = nameOfVolume(world, id);
     return {
       summary: `the snapshot ${name} of volume ${volume} on ${node} has overflowed, and cannot be restored`,
       next: {
         when: "to free its room",
-        command: `aether volume remove ${shellWord(volume ?? "")} --snapshot ${shellWord(name)}`,
+        command: `aether volume remove ${shellWord(volume)} --snapshot ${shellWord(name)}`,
       },
       needsPerson: true,
     };

@@ -7,9 +7,10 @@ import { isReady } from "../../workloads/placement/instances.ts";
 import type { Deployment } from "../deployment/state.ts";
 import { serviceOf, workloadName } from "../release/release.ts";
 import { crashesMax, nameOf, statusText } from "./candidate-health.ts";
-import { isTakenBack } from "./jobs.ts";
+import { allJobsOf, isTakenBack } from "./jobs.ts";
 import type { ServiceShown } from "./shapes.ts";
 import type { Side } from "./sides.ts";
+import { services } from "./state.ts";
 import { isWithinSlots } from "./per-node.ts";
 
 /** Undefined unless an instance is in a crash loop, or has failed and is not started again. */
@@ -47,11 +48,14 @@ function isInCrashLoop(world: World, placement: Placement): boolean {
 /** Of an instance of the deployment's release, or of the job that has cancelled it. Undefined unless the deployment is taken back. */
 export function findDeploymentLines(world: World, { id, row }: Deployment): LastLinesShown | undefined {
   if (!isTakenBack(row.state)) return undefined;
-  const job = /^job (\S+) /.exec(row.reason)?.[1];
+  const service = world.get(services, serviceOf(id));
+  // A cancelled deployment has not left the queue, so only the jobs before it have run.
+  const jobs = service === undefined ? [] : allJobsOf(world, service.row).filter((job) => job.row.spec.before !== undefined);
+  const owners = row.state === "cancelled" ? jobs.map((job) => job.id) : [workloadName(serviceOf(id), row.release)];
   // In place, the workload's placements before and after these times run other releases. So do a job's.
   const takenBackAt = row.timeline.find(({ what }) => what === "rolling-back")?.at ?? row.since;
-  const own = world
-    .by(placements, "workload", job ?? workloadName(serviceOf(id), row.release))
+  const own = owners
+    .flatMap((owner) => world.by(placements, "workload", owner))
     .filter(({ row: { placed } }) => placed.at >= row.requestedAt && placed.at <= takenBackAt);
   return showLastLines(own, row.reason);
 }

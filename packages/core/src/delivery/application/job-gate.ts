@@ -1,6 +1,6 @@
 /** A deployment stays queued until the jobs that run before its service have succeeded. */
 import { deployments, phaseOf, type Deployment } from "../deployment/state.ts";
-import { takenAlongReason } from "../deployment/joint-rollback.ts";
+import { isTakenAlong, takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
@@ -14,8 +14,8 @@ import { titleOfDeployment } from "../../workloads/names/resolve.ts";
 
 export type JobGate =
   | { readonly failure: string }
-  /** `until`: when the wait becomes a failure. */
-  | { readonly waitsFor: string; readonly events?: readonly DomainEvent[]; readonly until?: number };
+  /** `job`: the one that it waits for, unless that waits for a deployment. `until`: when the wait becomes a failure. */
+  | { readonly waitsFor: string; readonly job?: Workload; readonly events?: readonly DomainEvent[]; readonly until?: number };
 
 /** Undefined: the deployment may begin. */
 export function findJobGate(world: World, service: Service, deployment: Deployment, now: number): JobGate | undefined {
@@ -43,6 +43,20 @@ export function findJobGate(world: World, service: Service, deployment: Deployme
   return failure === undefined || (gate !== undefined && "failure" in gate) ? gate : { failure };
 }
 
+/** The job whose failure or stop has cancelled the deployment. Undefined once that job runs again. */
+export function findCancellingJob(world: World, { id, row }: Deployment): Workload | undefined {
+  const service = world.get(services, serviceOf(id));
+  const isCancelledByLeader = row.state === "cancelled" && row.timeline.at(-1)?.by === null;
+  if (service === undefined || !isCancelledByLeader || isTakenAlong(row.reason)) return undefined;
+  return jobsOf(world, service.row).find(({ row: job }) => {
+    // A job that has not begun is stopped after its deployment's cancellation, and is no cause of it.
+    const wasStoppedFirst = job.wanted !== "running" && job.since < row.since;
+    const wasAwaited =
+      job.spec.before !== undefined && job.released?.at === row.requestedAt && job.released.deployments.length > 0;
+    return wasAwaited && (job.outcome === "failed" || wasStoppedFirst);
+  });
+}
+
 /** The deployments that wait for the job, from its staged spec, or else from the one that it has. Undefined if that spec has no `before`. */
 function findRunOrder({ row: { staged, released, spec } }: Workload) {
   if (staged !== undefined) return holdsBack(staged) ? staged : undefined;
@@ -50,7 +64,7 @@ function findRunOrder({ row: { staged, released, spec } }: Workload) {
 }
 
 function startGate(world: World, job: Workload, staged: Staged, siblings: readonly Deployment[]): JobGate {
-  if (isBusy(world, job)) return { waitsFor: `an earlier run of job ${job.id} to end` };
+  if (isBusy(world, job)) return { waitsFor: `an earlier run of job ${job.id} to end`, job };
   const needed = staged.spec ? listNeededServices(staged.spec.template) : [];
   // A service that has a stable release beside its candidate answers already.
   const awaited = siblings.find(({ id, row }) => {
@@ -59,7 +73,7 @@ function startGate(world: World, job: Workload, staged: Staged, siblings: readon
     return isNeeded && !["holding", "draining", "completed"].includes(phaseOf(row));
   });
   return awaited === undefined
-    ? { waitsFor: `job ${job.id}`, events: activateStagedJob(job, staged) }
+    ? { waitsFor: `job ${job.id}`, job, events: activateStagedJob(job, staged) }
     : { waitsFor: `${titleOfDeployment(world, awaited.id)}, which job ${job.id} uses` };
 }
 
@@ -72,6 +86,6 @@ function runGate(world: World, job: Workload, { row: { rollout } }: Deployment, 
   if (job.row.outcome === "failed") return { failure: `job ${job.id} has failed${detail}` };
   const until = hasBegun(world, job) ? Infinity : job.row.since + rollout.deadlineMs;
   return now < until
-    ? { waitsFor: `job ${job.id}${detail}`, until }
+    ? { waitsFor: `job ${job.id}${detail}`, job, until }
     : { failure: `job ${job.id} did not start within ${rollout.deadlineMs / 1_000} s${detail}` };
 }

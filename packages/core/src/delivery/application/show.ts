@@ -16,7 +16,7 @@ import type { Workload } from "../../workloads/placement/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
 import { isUntried } from "./hold.ts";
 import { showInstanceProgress } from "./instance-progress.ts";
-import { findJobGate } from "./job-gate.ts";
+import { findCancellingJob, findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
 import { computeSides, hasAllTraffic, hasCompleted, type Side, type Sides } from "./sides.ts";
@@ -170,6 +170,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
   const gate = state === "queued" ? findJobGate(world, service, deployment, now) : undefined;
   const lastLines = findDeploymentLines(world, deployment);
+  const job = findCancellingJob(world, deployment);
   const stop = state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
   const instances = candidate && showInstanceProgress(world, sides, deployment.row, now);
   const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
@@ -191,6 +192,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     rollsBackAt: rollsBackAt ?? null,
     ...(isHindered && isPreparedByNodes(world, candidate) && { isPreparedByNodes: true }),
     ...(lastLines && { lastLines }),
+    ...(job && { cancelledByJob: job.id }),
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
   };

@@ -14,6 +14,7 @@ import { nothing, reject, type DecideContext, type Decision, type Rejection } fr
 import type { DomainEvent } from "../../kernel/event.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
+import { listUsedVolumes, nameVolumesIn } from "../../storage/volume/lacks.ts";
 import { isUnheard, tallyText } from "../../workloads/auction/reasons.ts";
 import { operationWaitsForTrial } from "../../workloads/auction/trial-wait.ts";
 import type { ChooseMigrationTarget, MigrateInstance } from "./commands.ts";
@@ -189,7 +190,8 @@ export function decideChoice(world: World, command: typeof ChooseMigrationTarget
 
   const summary = lot.spec.to === null ? "no other node can take it" : `${lot.spec.to} cannot take it`;
   const reasons = [...objections.slice(0, objectionsShownMax), ...ranking.others.map(tallyText)];
-  return { events: endTarget(pass, lot.target, "failed", [summary, ...reasons].join("; ")).events };
+  const why = nameVolumesIn(world, [summary, ...reasons].join("; "), listUsedVolumes(world, lot.workload));
+  return { events: endTarget(pass, lot.target, "failed", why).events };
 }
 
 /**

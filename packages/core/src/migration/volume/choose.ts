@@ -19,6 +19,7 @@ import { MoveRequest, type ChooseVolumeTarget, type MigrateVolume } from "./comm
 import { VolumeMigrationBegun } from "./events.ts";
 import { convertsInFolder, keepsImage } from "./protocol.ts";
 import { spareCopyHolders, volumeMigrations } from "./state.ts";
+import { nameVolumesIn } from "../../storage/volume/lacks.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
 import { operationWaitsForTrial } from "../../workloads/auction/trial-wait.ts";
@@ -244,7 +245,9 @@ export function chooseNode(world: World, demand: MoveDemand, bidding: Bidding): 
   const namedNodes = results.filter((result) => result.is === "no-bid").slice(0, namedNodesMax);
   // `selection.others` counts the nodes that were not asked, by their reasons.
   const reasons = [...namedNodes.map(({ node, why }) => `${node}: ${why}`), ...selection.others.map(tallyText)];
-  return { why: reasons.length === 0 ? "there is no other node" : ["no node can take it", ...reasons].join("; ") };
+  if (reasons.length === 0) return { why: "there is no other node" };
+  const volumeIds = plan.volumes.map(({ id }) => id);
+  return { why: nameVolumesIn(world, ["no node can take it", ...reasons].join("; "), volumeIds) };
 }
 
 /** The room that the volumes and their instances take on the target. */

@@ -3,7 +3,7 @@ import { ServiceOrderBegun, ServiceOrderQueued, ServiceRemovalOrdered } from "..
 import { ServiceSlotsStopped } from "../../delivery/application/events.ts";
 import { uncheckedText } from "../../delivery/application/candidate-health.ts";
 import { findDeploymentLines } from "../../delivery/application/failure.ts";
-import { findJobGate } from "../../delivery/application/job-gate.ts";
+import { findCancellingJob, findJobGate } from "../../delivery/application/job-gate.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { computeSides, type Side, type Sides } from "../../delivery/application/sides.ts";
 import { services, type Service } from "../../delivery/application/state.ts";
@@ -15,6 +15,7 @@ import { isHttp } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { PlacementReported } from "../../workloads/placement/events.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { allOf, because, change, isMild, link, restoreCommand, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
@@ -127,7 +128,7 @@ const waitingDeployment: Rule<Subject> = ({ service, name }, inquiry) => {
   const thing = `deployment/${id}`;
   const title = `release ${row.release.number} of ${name}`;
   const gate = row.state === "queued" ? findJobGate(inquiry.world, service, deployment, inquiry.now) : undefined;
-  const job = gate !== undefined && "waitsFor" in gate ? explainNamedJob(gate.waitsFor, inquiry) : undefined;
+  const job = gate !== undefined && "waitsFor" in gate ? explainJob(gate.job, inquiry) : undefined;
   if (job !== undefined) return because(link(thing, `${title} waits for a job`), job);
   if (row.waiting === null) return undefined;
   const step = eventsOfService(inquiry, service.id, DeploymentAdvanced).find(({ event }) => event.id === id);
@@ -139,10 +140,8 @@ const waitingDeployment: Rule<Subject> = ({ service, name }, inquiry) => {
   return because(wait, { ...describeRelease(inquiry, deployment).explanation, undo: undefined, next });
 };
 
-function explainNamedJob(reason: string, inquiry: Inquiry): Explanation | undefined {
-  const job = inquiry.world.get(workloads, /^(?:an earlier run of )?job ([a-z0-9-]+)/.exec(reason)?.[1] ?? "");
-  return job && (inquiry.explainWork(job.id) ?? explainLongRun(job, inquiry));
-}
+const explainJob = (job: Workload | undefined, inquiry: Inquiry): Explanation | undefined =>
+  job && (inquiry.explainWork(job.id) ?? explainLongRun(job, inquiry));
 
 /** The newest deployment has failed, and the release before it runs, if there is one. A person's own cancellation is no failure. */
 const takenBack: Rule<Subject> = ({ service, name }, inquiry) => {
@@ -180,7 +179,10 @@ export function explainTakenBack(deployment: Deployment, inquiry: Inquiry): Expl
   const lastStep = row.timeline.findLast(({ at }) => at < turn.at) ?? turn;
   const onset = { at: lastStep.at, workedUntil: findLastGoodStart(deployment, inquiry), words };
   const cause =
-    explainNamedJob(row.reason, inquiry) ?? need ?? findCause([symptom.thing], onset, [release], inquiry) ?? release.explanation;
+    explainJob(findCancellingJob(world, deployment), inquiry) ??
+    need ??
+    findCause([symptom.thing], onset, [release], inquiry) ??
+    release.explanation;
   return {
     ...because(symptom, failure === undefined ? cause : because(failure, cause)),
     lastLines: cause.lastLines ?? lastLines,

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { blueprintText } from "../../sources/testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 import { chooseNextStep } from "./waiting-rules.ts";
 
 const backup = '[services.backup]\nrepository = "/backups"\npassword = "${secrets:file/restic}"\n';
@@ -12,5 +13,6 @@ it.each([
 ])("when a node says that %s, the next step depends on a repository (%#)", (lack, policy, command) => {
   const bench = new StakesBench();
   bench.run({ "shop.toml": blueprintText("shop", policy + serviceVolumeText(), "db") });
-  expect(chooseNextStep(bench.world, "db", `volume: 1 node cannot provide it (n1: ${lack})`)).toBe(command);
+  const reasons = [{ reason: "volume", detail: `n1: ${lack}` }];
+  expect(chooseNextStep(bench.world, bench.world.get(workloads, "db")!, reasons)).toBe(command);
 });

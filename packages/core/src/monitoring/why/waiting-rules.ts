@@ -3,6 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { AgentLabelled } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { AuctionClosed, AuctionFailed } from "../../workloads/auction/events.ts";
+import type { Reason } from "../../workloads/auction/reasons.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
@@ -36,6 +37,7 @@ import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { lostVolume, waitingDisk } from "./volume-rules.ts";
 import { resolveBackupPolicy } from "../../storage/backup/target.ts";
+import { findMissingVolume } from "../../storage/volume/lacks.ts";
 import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 interface Wait {
@@ -65,13 +67,13 @@ export function explainWait(workload: Workload, waiting: Waiting, inquiry: Inqui
   const text = `no node takes ${count}: ${own.map((each) => each.text).join("; ")}`;
   const symptom = link(`auction/${workload.id}`, text, onset);
   const cause = firstOf(waitingRules, { workload, reasons, former, lastPlaced: all[0]?.row.placed.index ?? 0 }, inquiry);
-  return cause === undefined ? fault(symptom, chooseNextStep(world, workload.id, text)) : because(symptom, cause);
+  return cause === undefined ? fault(symptom, chooseNextStep(world, workload, own)) : because(symptom, cause);
 }
 
-/** Only the words of a bid tell that a node lacks a volume's data, as each node does in a cluster that was made from a backup. */
-export function chooseNextStep(world: World, workload: string, reasons: string): string {
-  const volume = /the data of volume ([\w.-]+) is missing/.exec(reasons)?.[1];
-  if (volume === undefined) return `aether workload show ${nameOfWorkload(world, workload)}`;
+/** In a cluster that was made from a backup, each node lacks the volumes' data. */
+export function chooseNextStep(world: World, workload: Workload, reasons: readonly Reason[]): string {
+  const volume = findMissingVolume(world, workload, reasons);
+  if (volume === undefined) return `aether workload show ${nameOfWorkload(world, workload.id)}`;
   const name = nameOfVolume(world, volume);
   const hasRepository = resolveBackupPolicy(world, volume).repository !== undefined;
   return hasRepository ? `aether volume restore ${name}` : `aether volume show ${name}`;

@@ -21,6 +21,7 @@ import type { Remedy } from "../../kernel/remedy.ts";
 import { fullNameOfPart, nameOfWorkload, typableName } from "../../workloads/names/resolve.ts";
 import { traceWork } from "./trace.ts";
 import { describeMissingData } from "../../storage/backup/unavailable.ts";
+import { findMissingVolume } from "../../storage/volume/lacks.ts";
 
 type Verdict = Finding | "unknown" | null;
 
@@ -162,8 +163,7 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   // Instances that run on at a lost node are among the waiting ones. They raise no alert unless others wait too.
   const onLostNodes = world.by(placements, "workload", name).filter((placement) => runsOnAtLostNode(world, placement, row));
   if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;
-  // Only its node knows that a volume's data is missing, as after the node has got a new machine.
-  const [emptyVolume] = waiting.reasons.flatMap(({ text }) => /the data of volume (\S+) is missing/.exec(text)?.[1] ?? []);
+  const emptyVolume = findMissingVolume(world, workload, waiting.reasons);
   // The rule's delay leaves time for a new machine, and a pool at its max orders none.
   const atMax = waiting.reasons.find(({ reason }) => reason === "pool-max");
   return {

@@ -13,6 +13,8 @@ import { agents } from "../../cluster/agent/state.ts";
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { findingsField } from "../../cluster/findings/findings-field.ts";
 import { auctionId } from "../../workloads/auction/events.ts";
+import { listUsedVolumes, nameVolumesIn } from "../../storage/volume/lacks.ts";
+import { volumeIdOf } from "../../workloads/spec/storage.ts";
 import { Tallies, tallyText } from "../../workloads/auction/reasons.ts";
 import { auctions } from "../../workloads/auction/state.ts";
 import { describeFence } from "../../workloads/placement/fence-progress.ts";
@@ -268,7 +270,8 @@ export function explainWait(world: World, workload: Workload, plan: Plan, now: n
   for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);
   if (isDaemonWithoutNodes) tallies.add({ reason: "nodes", detail: "no node on duty matches" }, 0);
   for (const reason of explainSupply(world, workload, now, plan)) tallies.add(reason, 0);
-  const reasons = tallies.list().map((tally) => ({ ...tally, text: tallyText(tally) }));
+  const volumeIds = listUsedVolumes(world, workload);
+  const reasons = tallies.list().map((tally) => ({ ...tally, text: nameVolumesIn(world, tallyText(tally), volumeIds) }));
 
   // A plan lists only 16 of the instances that have neither a placement nor a volume. The unlisted ones wait, unless the listed ones are
   // about to be auctioned.
@@ -308,8 +311,16 @@ function derivePlacementState(world: World, row: PlacementRow): PlacementState {
  */
 function chooseMessage(world: World, placement: Placement, state: PlacementState): string {
   const { row } = placement;
-  const reported = explainAwaitedDisk(world, row) ?? row.report?.state.message ?? "";
+  const reported = explainAwaitedDisk(world, row) ?? reportedText(world, row);
   return nodeText(world, row, state) || stopText(row) || reported || successorText(world, placement);
+}
+
+function reportedText(world: World, { workload, slot, report }: PlacementRow): string {
+  const message = report?.state.message ?? "";
+  if (message === "") return "";
+  const entries = world.get(workloads, workload)?.row.spec.template.volumes ?? [];
+  const volumeIds = entries.map((entry) => volumeIdOf(workload, slot, entry));
+  return nameVolumesIn(world, message, volumeIds);
 }
 
 function nodeText(world: World, { node, ended }: PlacementRow, state: PlacementState): string {

@@ -22,6 +22,7 @@ import { answerWhy } from "./answer-why.ts";
 import { exited, unready, WhySite } from "./testing/why-site.ts";
 
 const db = '[[services]]\nname = "db"\ncommand = ["db"]\ncpu = 0.1\nports = [{ name = "sql", protocol = "tcp" }]\n';
+const migrate = '[[jobs]]\nname = "migrate"\ncommand = ["task"]\ncpu = 0.1\nbefore = ["web"]\n';
 
 async function serving(text = serviceText(1)): Promise<WhySite> {
   const site = new WhySite();
@@ -40,10 +41,36 @@ describe("a service", () => {
 
   it("is well while its migration waits for the next release", async () => {
     const site = await serving();
-    await site.deploy(`${serviceText(1)}[[jobs]]\nname = "migrate"\ncommand = ["task"]\ncpu = 0.1\nbefore = ["web"]\n`);
+    await site.deploy(serviceText(1) + migrate);
     await site.pass(120_000);
     expect(await site.chain("shop/migrate")).toContain("shop/migrate is stopped");
     expect(await site.ask("shop")).toMatchObject({ cause: "none", undo: null });
+  });
+
+  it("whose release its migration has cancelled leads to that job", async () => {
+    const site = await serving();
+    site.failing.set("migrate", { ...exited(3), phase: "failed" });
+    await site.deploy(serviceText(2) + migrate);
+    await site.pass(30_000);
+    expect(site.deployment("web.2").cancelledByJob).toBe("migrate");
+    expect(await site.chain("shop/web")).toMatch(
+      /^release 2 of shop\/web was rolled back: .*\nbecause job shop\/migrate has failed/,
+    );
+  });
+
+  it("whose release a person has cancelled does not blame the migration that fails afterwards", async () => {
+    const site = await serving();
+    await site.deploy(serviceText(2) + migrate);
+    await site.order("RollBackDeployment", "web.2");
+    await site.fail("migrate", { ...exited(3), phase: "failed" });
+    expect([site.show("migrate").state, site.deployment("web.2").cancelledByJob]).toEqual(["failed", undefined]);
+  });
+
+  it("whose release waits for its migration leads to what that job waits for", async () => {
+    const site = await serving();
+    await site.deploy(`${serviceText(2)}${migrate}memory = "64GiB"\n`);
+    await site.pass(30_000);
+    expect(await site.chain("shop/web")).toMatch(/^release 2 of shop\/web waits for a job\n.*memory: /s);
   });
 
   it("whose name a node has too must be named by its kind", async () => {

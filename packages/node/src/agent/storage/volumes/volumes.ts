@@ -2,6 +2,7 @@
 import { dirname } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
+import { missingDataLack } from "@aether/core/internal/workloads/bid/protocol";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import {
   isReader,
@@ -165,7 +166,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   await setEarlierDataAside(sources, id, entry, { tenant: tenant ?? "", application });
   const hasData = await disks.has(id);
   const notes = new DataNotes({ place, files });
-  if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
+  if (order?.used === true && !hasData) throw new Error(missingDataLack(id));
   // After a recovery a placement from before a promotion can come back.
   if (!isPrimaryOn(order?.holders, sources.node))
     throw new Error(`its volume ${entry.name} is on ${order?.holders?.primary} now`);
@@ -285,7 +286,7 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
   const hasData = await disks.has(id);
   const notes = new DataNotes({ place, files });
   if (isShared(entry.driver)) {
-    if (!hasData) throw new Error(`the data of volume ${id} is missing`);
+    if (!hasData) throw new Error(missingDataLack(id));
     await refuseForeignData(notes, tenant, false);
   } else if (isMirrored(entry.driver)) {
     // Its copy is here already, and the driver waits until the order lets it be a second primary.
@@ -307,7 +308,7 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
 async function attachReader(sources: VolumeSources, { workload, slot }: Assignment, entry: Entry): Promise<AttachedDisk> {
   const id = volumeIdOf(workload, slot, entry);
   const disks = await sources.runtimes.driver(entry);
-  if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  if (!(await disks.has(id))) throw new Error(missingDataLack(id));
   const disk = await disks.attachReader(id);
   if (disk.type === "device")
     throw new Error(`its volume ${entry.name} is a virtual machine's disk, which only that machine can read`);

@@ -4,7 +4,7 @@
  */
 import { stat } from "node:fs/promises";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { uncheckedLack, uncheckedTrialMsMax } from "@aether/core/internal/workloads/bid/protocol";
+import { missingDataLack, otherDataLack, uncheckedLack, uncheckedTrialMsMax } from "@aether/core/internal/workloads/bid/protocol";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
 import { cloudMetadataNeed } from "@aether/core/internal/workloads/spec/cloud-metadata";
 import { fixedPortKeys, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
@@ -152,8 +152,8 @@ async function probeWithoutTrial(
       // The disk follows the placement, and the start checks its data.
       if (isOnAbsentDisk(parseStorageKey(key))) return null;
       const hasData = isId(id) && (await (await runtimes.driver(parseStorageKey(key))).has(id));
-      if (kind === "volume") return hasData ? null : `the data of volume ${id} is missing`;
-      return hasData ? `it has other data of the volume ${id}; delete that there` : null;
+      if (kind === "volume") return hasData ? null : missingDataLack(id);
+      return hasData ? otherDataLack(id) : null;
     }
     case "folder":
       return (await stat(what).catch(() => null))?.isDirectory() === true ? null : `there is no folder ${what}`;

@@ -1,5 +1,6 @@
 /** The disks of a virtual machine: which a backup takes, and which still have a snapshot (docs/internals/storage.md). */
 import type { World } from "../../../../kernel/world.ts";
+import { nameOfVolume } from "../../../../workloads/names/resolve.ts";
 import { asRunning, type Workload } from "../../../../workloads/placement/instances.ts";
 import { workloadOfVolume } from "../../../../workloads/placement/volume-users.ts";
 import { firmwarePath } from "../../../../workloads/spec/firmware.ts";
@@ -83,8 +84,8 @@ export function explainUnusable(world: World, snapshot: VmSnapshot): string | nu
   const workload = snapshot.id.split(".", 1).join();
   for (const disk of snapshot.row.disks) {
     const volume = world.get(volumes, disk);
-    if (volume === undefined || !kept.includes(disk)) return `${disk} no longer has it`;
-    if (writerOf(volume) !== workload) return `${disk} belongs to another workload now`;
+    if (volume === undefined || !kept.includes(disk)) return `${nameOfVolume(world, disk)} no longer has it`;
+    if (writerOf(volume) !== workload) return `${nameOfVolume(world, disk)} belongs to another workload now`;
   }
   return null;
 }

@@ -55,8 +55,9 @@ function disksFault(world: World, { volume, vm }: MachineJob): string | null {
   const home = world.get(volumes, volume)?.row.node;
   for (const disk of vm.disks) {
     const row = world.get(volumes, disk)?.row;
-    if (row?.wanted !== "kept") return `${disk} is removed`;
-    if (row.node !== home && !isShared(row.driver)) return `${disk} is on ${row.node}, apart from the machine's other disks`;
+    if (row?.wanted !== "kept") return `${nameOfVolume(world, disk)} is removed`;
+    if (row.node !== home && !isShared(row.driver))
+      return `${nameOfVolume(world, disk)} is on ${row.node}, apart from the machine's other disks`;
   }
   return null;
 }
