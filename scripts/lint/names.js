@@ -1,6 +1,6 @@
 /**
  * People read and type names, such as `shop/db.0.data`. An id, such as `db.0.data`, is ambiguous once two applications have a `db`.
- * Nothing rewrites a text after it is worded, so this rule refuses an id after the word "volume" and in a command that a text suggests.
+ * No later step names the ids in a text, so this rule refuses an id after the word "volume" and in a command that a text suggests.
  */
 import { kindOfNextWord } from "../../packages/core/src/workloads/names/words.ts";
 

@@ -156,9 +156,9 @@ const stories: readonly (readonly [
   ["agent-warning:a1 warning", "aether node logs a1", [warned("task-stuck")], warned()],
   ["storage-pool-low:a1 critical", "aether node show a1", [poolFault(true)], warned()],
   [
-    "snapshot-overflowed:a1 warning",
+    "snapshot-overflowed:db.0.data warning",
     "aether volume remove db.0.data --snapshot old",
-    [poolFault(false, "db.0.data@old")],
+    [...volumeOf("lvm"), poolFault(false, "db.0.data@old")],
     warned(),
   ],
   ["backup-failing:prod critical", "aether backup create", [sample("BackupFailed")], sample("BackupRecorded")],

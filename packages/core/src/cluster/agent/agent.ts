@@ -1,7 +1,7 @@
 /** The noun `agent`; ids are the names of nodes. */
 import { defineNoun } from "../../kernel/noun.ts";
 import { agentWarning, nodeCloned, nodeDiskFull, nodeLost } from "./conditions.ts";
-import { snapshotOverflowed, storagePoolLow } from "./pool-faults.ts";
+import { storagePoolLow } from "./pool-faults.ts";
 import { agentController } from "./controller.ts";
 import { agentRules } from "./decide.ts";
 import { agentEvents } from "./events.ts";
@@ -22,5 +22,5 @@ export const agent = defineNoun({
   view: agentView,
   broadcast: { render: renderNodeAddresses, isWithheld: (world) => !needsNodeAddresses(world) },
   backup: agentBackup,
-  conditions: [nodeLost, nodeCloned, nodeDiskFull, agentWarning, storagePoolLow, snapshotOverflowed],
+  conditions: [nodeLost, nodeCloned, nodeDiskFull, agentWarning, storagePoolLow],
 });

@@ -1,7 +1,5 @@
-/** The alerts about a node's storage pools, from what its agent reports. */
+/** The alert about a node's storage pools, from what its agent reports. */
 import type { Condition } from "../../kernel/condition.ts";
-import { shellWord } from "../../kernel/text/shell-quote.ts";
-import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
 
 export const poolFaultsOf = (row: AgentRow | undefined) =>
@@ -20,30 +18,6 @@ export const storagePoolLow: Condition<AgentRow> = {
       next: {
         when: "to see its free space; then add a disk, or remove snapshots or volumes",
         command: `aether node show ${node}`,
-      },
-      needsPerson: true,
-    };
-  },
-};
-
-export const snapshotOverflowed: Condition<AgentRow> = {
-  name: "snapshot-overflowed",
-  about: "an LVM snapshot has run out of room, and its content is lost",
-  severity: "warning",
-  forMs: 0,
-  effect: "redundancy",
-  check(row, node, world) {
-    const [id = "", name] =
-      poolFaultsOf(row)
-        .flatMap(({ lostSnapshots }) => lostSnapshots)[0]
-        ?.split("@") ?? [];
-    if (name === undefined) return null;
-    const volume = nameOfVolume(world, id);
-    return {
-      summary: `the snapshot ${name} of volume ${volume} on ${node} has overflowed, and cannot be restored`,
-      next: {
-        when: "to free its room",
-        command: `aether volume remove ${shellWord(volume)} --snapshot ${shellWord(name)}`,
       },
       needsPerson: true,
     };

@@ -1,6 +1,8 @@
 /** What keeps a node from doing its part for a volume, as its agent reports it. */
+import { poolFaultsOf } from "../../cluster/agent/pool-faults.ts";
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
+import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { World } from "../../kernel/world.ts";
 import { spareCopyHolders } from "../../migration/volume/state.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
@@ -30,5 +32,24 @@ export const volumeStuck: Condition<VolumeRow> = {
     const name = nameOfVolume(world, id);
     const next = { when: "to see whether that is resolved", command: `aether volume show ${name}` };
     return { summary: `volume ${name}: ${fault}`, next, needsPerson: true };
+  },
+};
+
+export const snapshotOverflowed: Condition<VolumeRow> = {
+  name: "snapshot-overflowed",
+  about: "an LVM snapshot has run out of room, and its content is lost",
+  severity: "warning",
+  forMs: 0,
+  effect: "redundancy",
+  check({ node }, id, world) {
+    const lost = poolFaultsOf(world.get(agents, node)?.row).flatMap(({ lostSnapshots }) => lostSnapshots);
+    const snapshot = lost.find((each) => each.startsWith(`${id}@`))?.split("@")[1];
+    if (snapshot === undefined) return null;
+    const name = nameOfVolume(world, id);
+    return {
+      summary: `the snapshot ${snapshot} of volume ${name} on ${node} has overflowed, and cannot be restored`,
+      next: { when: "to free its room", command: `aether volume remove ${name} --snapshot ${shellWord(snapshot)}` },
+      needsPerson: true,
+    };
   },
 };

@@ -16,7 +16,7 @@ import { volumeDegraded } from "../drbd/conditions.ts";
 import { drbdController } from "../drbd/controller.ts";
 import { drbdRules } from "../drbd/decide.ts";
 import { failedOver, failoverUnready } from "./failover-conditions.ts";
-import { volumeStuck } from "./fault.ts";
+import { snapshotOverflowed, volumeStuck } from "./fault.ts";
 
 export const volume = defineNoun({
   ...volumes,
@@ -26,6 +26,15 @@ export const volume = defineNoun({
   routes: [volumeRoutes],
   view: volumeView,
   backup: volumeBackup,
-  conditions: [volumeWaits, volumeFull, volumeStuck, volumeDegraded, replicaFailing, failoverUnready, failedOver],
+  conditions: [
+    volumeWaits,
+    volumeFull,
+    volumeStuck,
+    snapshotOverflowed,
+    volumeDegraded,
+    replicaFailing,
+    failoverUnready,
+    failedOver,
+  ],
   controller: drbdController,
 });

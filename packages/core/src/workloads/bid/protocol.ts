@@ -89,8 +89,8 @@ export interface Announcement {
 export const uncheckedLack = "the node is still checking it";
 
 /** What a node says of a volume in a bid or a refused start. It knows only the id. Members compare these words too, and show the name. */
-export const missingDataLack = (volume: string): string => `the data of volume ${volume} is missing`;
-export const otherDataLack = (volume: string): string => `it has other data of the volume ${volume}; delete that there`;
+export const missingDataLack = (idOrName: string): string => `the data of volume ${idOrName} is missing`;
+export const otherDataLack = (idOrName: string): string => `it has other data of the volume ${idOrName}; delete that there`;
 
 /** How long a node may be checking a need that has a trial: the trial's minute, and the probe before it. */
 export const uncheckedTrialMsMax = 70_000;

@@ -1,7 +1,6 @@
 /** A node knows a volume only by its id. People get its name. */
-import { snapshotOverflowed } from "@aether/core/internal/cluster/agent/pool-faults";
-import { agents } from "@aether/core/internal/cluster/agent/state";
 import { workloadConditions } from "@aether/core/internal/scheduling/workload/conditions";
+import { snapshotOverflowed } from "@aether/core/internal/storage/volume/fault";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
@@ -45,7 +44,9 @@ it("a start without the volume's data names the volume", async () => {
 
 it("an overflowed snapshot's alert names its volume", () => {
   site.reportAgent(node, { poolFaults: [{ key: "lvm", name: "data", isLow: false, lostSnapshots: ["db.0.data@old"] }] });
-  expect(snapshotOverflowed.check(site.world.get(agents, node)!.row, node, site.world, site.clock.now())).toMatchObject({
+  expect(
+    snapshotOverflowed.check(site.world.get(volumes, "db.0.data")!.row, "db.0.data", site.world, site.clock.now()),
+  ).toMatchObject({
     summary: expect.stringContaining("of volume shop/db.0.data on"),
     next: { command: "aether volume remove shop/db.0.data --snapshot old" },
   });
