@@ -94,6 +94,8 @@ export function measureHostWaits(stage: Stage): Promise<WaitsData> {
     };
     stage.watch({ stop });
     operator.command = commandOf(program);
+    // A command sends its own Node to the hosts, and an earlier release does not install the library that today's Node needs.
+    lab.wrap("operator-node", [join(checkoutOf(program), `node_modules/node-linux-${process.arch}/bin/node`)]);
     writeFileSync(
       operator.file,
       declineDefaults(`${hostsFile("bench", 3, entries)}\n${memberRoles}[network]\nmode = "enforcing"\n`),
