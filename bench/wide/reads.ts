@@ -1,6 +1,7 @@
 /** Everything that a user can ask a cluster, from the declarations of commands, routes and views, so that nothing is forgotten. */
 import type { CommandSpec } from "@aether/cli/internal/base/terminal/command";
 import { allRoutes } from "@aether/core/internal/api/routes";
+import * as SchemaAST from "effect/SchemaAST";
 import { viewLines } from "../../packages/node/page/text/views.ts";
 
 /** A command reads if its last word is one of these. */
@@ -24,10 +25,11 @@ export function readingLineOf({ path, args, flags }: CommandSpec): string | unde
   return values.every((value) => value !== undefined) ? [...path, ...values].join(" ") : undefined;
 }
 
-/** Streams have no end, and a route with a parameter is timed through its command. */
+/** Streams have no end, and a route that needs a parameter is timed through its command. */
 export const routePaths = allRoutes
   .filter(({ method, roles }) => method === "GET" && roles.includes("operator"))
   .filter(({ raw, path }) => raw !== "websocket" && raw !== "application/x-ndjson" && !path.includes("{"))
+  .filter(({ query = {} }) => Object.values(query).every(({ ast }) => SchemaAST.isOptional(ast)))
   .map(({ path }) => path);
 
 /** The overview, and the views of the navigation. */
