@@ -70,7 +70,7 @@ export async function planDraft(draft: Draft, options: { check?: boolean; replac
       if (what === "content")
         known = { ...known, content: isFile && found.size <= includedBytesMax ? base64Of(await readBytes(found, path)) : null };
       if (what === "artifact" && found !== undefined) {
-        const file = uploads.get(path) ?? (await hashLocal(found, path.split("/").at(-1) || (draft.folder ?? "folder"), work));
+        const file = uploads.get(path) ?? (await hashLocal(draft, path, found, work));
         uploads.set(path, file);
         known = { ...known, artifact: { digest: file.digest, name: file.name } };
       }
@@ -83,14 +83,17 @@ export async function planDraft(draft: Draft, options: { check?: boolean; replac
 /** A large image is read once, however often its plan is made. */
 const hashed = new WeakMap<File, HashedFile>();
 
-async function hashLocal(found: File | LocalFiles, name: string, work: Work): Promise<HashedFile> {
+async function hashLocal({ files, folder }: Draft, path: string, found: File | LocalFiles, work: Work): Promise<HashedFile> {
+  const name = path.split("/").at(-1) || (folder ?? "folder");
   const { hashFile } = await import("./upload.ts");
   if (found instanceof File) {
     hashed.set(found, hashed.get(found) ?? (await hashFile(found, name, work)));
     return hashed.get(found)!;
   }
-  const packed = await (await import("../text/pack.ts")).packFolder(found).catch((error: Error) => {
-    throw failure(`cannot pack ${name}: ${error.message}`, "if it has changed since you opened it, open it again");
+  const { IgnoredSecret, packFolder } = await import("../text/pack.ts");
+  const packed = await packFolder(found, { files, path }).catch((error: Error) => {
+    const hint = error instanceof IgnoredSecret ? error.hint : "if it has changed since you opened it, open it again";
+    throw failure(`cannot pack ${name}: ${error.message}`, hint);
   });
   if (packed === null) throw failure(`cannot pack ${name}: it has no files`, "check its .aetherignore");
   return hashFile(packed, name + packedFolderEnding, work);

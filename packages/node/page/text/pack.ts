@@ -4,19 +4,40 @@
  */
 import { ignoreFile, leftOutByDefault } from "@aether/core/internal/workloads/spec/archives";
 import { endOfArchive, packedHeaders, paddingAfter } from "@aether/core/internal/workloads/spec/packed-headers";
+import { holdsSecret, ignoredSecretFault } from "@aether/core/internal/workloads/spec/secret-files";
 import ignore, { type Ignore } from "ignore";
 
 type Files = ReadonlyMap<string, Blob>;
 type Part = Blob | Uint8Array<ArrayBuffer>;
 type Rules = readonly { readonly prefix: string; readonly patterns: Ignore }[];
 
+/** All files of the folder that the person has opened, and the packed folder's path within that. */
+interface Opened {
+  readonly files: Files;
+  readonly path: string;
+}
+
+export class IgnoredSecret extends Error {
+  readonly hint: string;
+
+  constructor(path: string) {
+    const { message, hint } = ignoredSecretFault(path, `the folder's ${ignoreFile}`);
+    super(message);
+    this.hint = hint;
+  }
+}
+
 const patternsOf = (lines: string | readonly string[]): Ignore =>
   ignore({ ignorecase: false, allowRelativePaths: true }).add(lines);
 
 /** `files`: by their paths within the folder. Null if all are ignored. */
-export async function packFolder(files: Files): Promise<Blob | null> {
+export async function packFolder(files: Files, opened: Opened = { files, path: "" }): Promise<Blob | null> {
   const parts: Part[] = [];
   await packInto(parts, files, "", [{ prefix: "", patterns: patternsOf(leftOutByDefault) }]);
+  const packed = new Set(parts);
+  for (const [path, file] of files)
+    if (packed.has(file) && (await holdsSecret(path, file.size, () => file.text())) && (await isIgnoredByGit(opened, path)))
+      throw new IgnoredSecret(path);
   return parts.some((part) => part instanceof Blob) ? new Blob([...parts, endOfArchive]) : null;
 }
 
@@ -44,4 +65,21 @@ async function packInto(parts: Part[], files: Files, prefix: string, above: Rule
     const mode = head.startsWith("#!") || head === "\u007FELF" ? 0o755 : 0o644;
     parts.push(...packedHeaders({ path, type: "file", mode, bytes: file.size, target: "" }), file, paddingAfter(file.size));
   }
+}
+
+/** By the `.gitignore` files on the way to it. A browser gives none from above the opened folder. */
+async function isIgnoredByGit(opened: Opened, file: string): Promise<boolean> {
+  const names = `${opened.path}/${file}`.split("/").filter((name) => name !== "");
+  const rules: Rules[number][] = [];
+  let prefix = "";
+  for (const [at, name] of names.entries()) {
+    const own = await opened.files.get(`${prefix}.gitignore`)?.text();
+    if (own !== undefined) rules.unshift({ prefix, patterns: patternsOf(own) });
+    const path = prefix + name + (at < names.length - 1 ? "/" : "");
+    const verdicts = rules.map((each) => each.patterns.test(path.slice(each.prefix.length)));
+    // git brings back nothing below an ignored folder.
+    if (verdicts.find(({ ignored, unignored }) => ignored || unignored)?.ignored === true) return true;
+    prefix = path;
+  }
+  return false;
 }

@@ -199,6 +199,27 @@ describe("completion", () => {
   });
 });
 
+it("the page refuses to pack a secret that git ignores, as the command does", async () => {
+  const pack = (texts: Record<string, string>, above: Record<string, string> = {}) => {
+    const toFiles = (some: typeof texts, prefix = "") =>
+      new Map(Object.entries(some).map(([path, text]) => [prefix + path, new Blob([text])]));
+    return packInPage(toFiles(texts), { files: new Map([...toFiles(above), ...toFiles(texts, "apps/api/")]), path: "apps/api" });
+  };
+  const key = "-----BEGIN PRIVATE KEY-----\nMIIE";
+  await expect(pack({ "tls/a.key": key, "tls/.gitignore": "*.key" })).rejects.toThrow(
+    "git ignores tls/a.key, which holds a secret",
+  );
+  await expect(pack({ "own/prod.env": "A=1" }, { "apps/.gitignore": "/api/own/" })).rejects.toThrow("git ignores own/prod.env");
+  await expect(pack({ "own/a.env": "A=1", ".gitignore": "own/", "own/.gitignore": "!a.env" })).rejects.toThrow("git ignores");
+  const harmless: readonly Record<string, string>[] = [
+    { "a.key": key },
+    { "a.key": "no key", ".gitignore": "*.key" },
+    { "a.key": key, ".gitignore": "*.key", ".aetherignore": "*.key" },
+    { "tls/a.key": key, ".gitignore": "*.key", "tls/.gitignore": "!a.key" },
+  ];
+  for (const texts of harmless) expect(await pack(texts)).toBeInstanceOf(Blob);
+});
+
 it("the page packs a folder to the bytes that the command does", async () => {
   const folder = mkdtempSync(join(tmpdir(), "aether-pack-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
