@@ -105,7 +105,9 @@ async function prepare(
     if (replay === undefined) return engineOf(database).prepare(opened, null, forkedAt);
     // The programs run as the owner of the data folder.
     if (process.getuid?.() === 0) await runTool("chown", ["-hRP", `--reference=${opened.folder.onNode}`, "--", onNode]);
-    return engineOf(database).prepare(opened, { folder: opened.paths[logName] ?? "", onNode, target: replay.target }, forkedAt);
+    const copiedAt = replay.pieces.reduce((newest, { at }) => Math.max(newest, at), 0);
+    const fetched = { folder: opened.paths[logName] ?? "", onNode, target: replay.target, copiedAt };
+    return engineOf(database).prepare(opened, fetched, forkedAt);
   };
   await (service.isDrill === true ? drillStage(job, request, work) : withStage(job.openBeside, request, work));
 }

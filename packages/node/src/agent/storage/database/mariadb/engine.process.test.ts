@@ -100,6 +100,19 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     expect(await readIds(restored)).toBe("1,2,3");
   });
 
+  it("replays past a session whose timestamp lies in the future", async () => {
+    const archive = await Archive.start({ major });
+    const { source } = archive;
+    await source.sql(table);
+    await archive.copyLog();
+    await archive.backUp();
+    await source.sql(`${insert(1)} SET timestamp = UNIX_TIMESTAMP() + 3600; ${insert(2)} SET timestamp = DEFAULT; ${insert(3)}`);
+    const at = await nextSecond();
+    await source.sql("DELETE FROM shop.orders");
+    await archive.copyLog();
+    expect(await readIds(await archive.restore({ kind: "time", at }))).toBe("1,2,3");
+  });
+
   it("fails a replay that lacks a part of the log, or that the server cannot apply", async () => {
     const archive = await Archive.start({ major });
     const { source } = archive;

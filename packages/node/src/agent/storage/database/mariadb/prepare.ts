@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
-import type { Engine, Stage } from "../engine.ts";
+import { logLagMsMax } from "@aether/core/internal/storage/database/limits";
+import type { Engine, FetchedLog, Stage } from "../engine.ts";
 import { readBytes, withFile } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
 import { linesOf } from "../program-output.ts";
@@ -30,7 +30,7 @@ export const prepare: Engine["prepare"] = async (stage, log) => {
   const start = await unpack(stage);
   if (log === null) return;
   if (start === null) throw new Error("the base backup was made while the binary log was off; restore it without a time");
-  const parts = await cutLog(log.onNode, start, log.target);
+  const parts = await cutLog(log, start);
   if (parts.length > 0) await applyLog(stage, log.folder, parts);
 };
 
@@ -53,9 +53,11 @@ async function unpack(stage: Stage): Promise<LogPosition | null> {
 }
 
 /** Cuts each file after its last whole transaction before the target. */
-async function cutLog(folder: string, start: LogPosition, target: ReplayTarget): Promise<readonly Part[]> {
+export async function cutLog({ onNode: folder, target, copiedAt }: FetchedLog, start: LogPosition): Promise<readonly Part[]> {
   // The log's times are whole seconds, so only an earlier second is surely not after the target.
   const untilSecond = target.kind === "time" ? Math.floor(target.at / 1_000) : Number.POSITIVE_INFINITY;
+  // No commit is later than its copy. Such a time is a session's own `timestamp`, and says nothing of the transactions that follow.
+  const isTooLate = (second: number): boolean => second >= untilSecond && second * 1_000 <= copiedAt + logLagMsMax;
   const names = listSiblings(await readdir(folder), start.file).filter((name) => numberOf(name) >= numberOf(start.file));
   const missing = (name: string): Error =>
     new Error(`a part of the binary log is missing at ${name}; restore to an earlier time`);
@@ -73,7 +75,7 @@ async function cutLog(folder: string, start: LogPosition, target: ReplayTarget):
     const from = name === start.file ? start.offset : firstEventAt;
     // The last piece before the target may be older than the backup's end.
     if (names.length === 1 && (await file.stat()).size <= from) break;
-    const { last, ending } = await scanFile(file, from, untilSecond);
+    const { last, ending } = await scanFile(file, from, isTooLate);
     if (ending === "torn" && name === names.at(-1)) throw missing(name);
     if (last !== null) {
       await file.truncate(last.end);

@@ -24,8 +24,8 @@ const windowBytes = 2 ** 20;
 /** Where the first event of a file begins. */
 export const firstEventAt = 4;
 
-/** It takes the transactions that were committed before the second `untilSecond` began. */
-export async function scanFile(file: FileHandle, from: number, untilSecond: number): Promise<Scan> {
+/** It takes the transactions before the first one whose second `isTooLate`. */
+export async function scanFile(file: FileHandle, from: number, isTooLate: (second: number) => boolean): Promise<Scan> {
   const { size } = await file.stat();
   const window = Buffer.alloc(windowBytes);
   let windowAt = -windowBytes;
@@ -43,7 +43,7 @@ export async function scanFile(file: FileHandle, from: number, untilSecond: numb
     if (end > size) break;
     if (type === eventTypes.rotate || type === eventTypes.stop) return { last, ending: "closed" };
     if (type === eventTypes.gtid) {
-      if (event.readUInt32LE(0) >= untilSecond) return { last, ending: "time" };
+      if (isTooLate(event.readUInt32LE(0))) return { last, ending: "time" };
       const gtid = [event.readUInt32LE(27), event.readUInt32LE(5), event.readBigUInt64LE(19)].join("-");
       open = { gtid, isOneStatement: (event.readUInt8(31) & 1) === 1 };
     }

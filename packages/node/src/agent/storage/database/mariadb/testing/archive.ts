@@ -66,7 +66,7 @@ export class Archive {
       truncateSync(join(log, name), from);
       appendFileSync(join(log, name), bytes);
     }
-    await mariadb.prepare(restored.stage, target && { folder: log, onNode: log, target });
+    await mariadb.prepare(restored.stage, target && { folder: log, onNode: log, target, copiedAt: Date.now() });
     await restored.start();
     return restored;
   }

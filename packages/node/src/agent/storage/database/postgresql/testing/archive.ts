@@ -107,7 +107,7 @@ export class Archive {
       fs.closeSync(file);
     }
     damage?.(folder);
-    await postgresql.prepare(restored.stage, { folder, onNode: folder, target }, plan.reaches);
+    await postgresql.prepare(restored.stage, { folder, onNode: folder, target, copiedAt: Date.now() }, plan.reaches);
     fs.rmSync(folder, { recursive: true });
     await restored.start();
     return restored;
