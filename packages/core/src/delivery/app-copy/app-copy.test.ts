@@ -4,9 +4,10 @@ import { AddOperator } from "../../identity/operator/commands.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { explainCopyHold } from "../../scheduling/plan/copy-hold.ts";
 import { CopiesBench, sealed } from "../../sources/testing/copies-bench.ts";
+import { orderOn } from "../../storage/backup/dispatch.ts";
 import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { VolumeJobEnded } from "../../storage/job/events.ts";
-import { volumeJobs } from "../../storage/job/state.ts";
+import { volumeJobs, type VolumeJobRow } from "../../storage/job/state.ts";
 import { memberOf, operator } from "../../testing/rules-bench.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
 import { SetTenant } from "../../workloads/tenant/commands.ts";
@@ -133,6 +134,34 @@ describe("a copy of an application", () => {
       environment: { DB: "${services:db.host}", MAIL: "left-out.invalid:1", KEY: "${secrets:trial/copied/payments#key}" },
     });
     expect(spec.template.ports).toEqual([{ name: "http", protocol: "http", to: 8080, private: true }]);
+  });
+
+  it.each([
+    [["postgres", "-c", "archive_mode=on", "-c", "port=1"], "postgres -c archive_mode=off -c port=1"],
+    [["--Archive-Mode=always", "-cmax_logical_replication_workers=8"], "--Archive-Mode=off -cmax_logical_replication_workers=0"],
+    [
+      ["sh", "-c", `postgres -c "archive_mode=on" -c archive_mode='on'; ls`],
+      `sh -c postgres -c "archive_mode=off" -c archive_mode=off; ls`,
+    ],
+    [["serve", "--no-archive-mode=1", "--archive-mode=online"], "serve --no-archive-mode=1 --archive-mode=online"],
+  ])("has no option that lets PostgreSQL archive or subscribe: %j", (command, expected) => {
+    const bench = new CopyBench(shop("", `command = ${JSON.stringify(command)}`));
+    bench.copy();
+    bench.advance();
+    expect(bench.world.get(services, "trial-web")?.row.stable?.spec.template.command.join(" ")).toBe(expected);
+  });
+
+  it("tells the node that the data is for a copy", () => {
+    const bench = new CopyBench();
+    bench.copy();
+    bench.advance();
+    const [job] = bench.world.by(volumeJobs, "open", "yes");
+    const restore = { kind: "restore", from: "db.0.data", backup: "5d1f09c2" } as const;
+    const order = (changes: Partial<VolumeJobRow>) => orderOn(bench.world, { ...job!, row: { ...job!.row, ...changes } }, "a1");
+    const marked = expect.objectContaining({ terms: expect.objectContaining({ fillsCopy: true }) });
+    expect(order({})).toContainEqual(marked);
+    expect(order({ task: restore, volume: "trial-db.0.data" })).toContainEqual(marked);
+    expect(order({ task: restore, volume: "db.0.data" })).not.toContainEqual(marked);
   });
 
   it("starts only when it has its data", () => {

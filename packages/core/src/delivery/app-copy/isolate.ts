@@ -31,6 +31,18 @@ const deadHost = "left-out.invalid";
 const deadReferences = { address: `${deadHost}:1`, host: deadHost, port: "1", peers: "" };
 const serviceReference = /(?<!\$)\$\{services:(?<name>[\w/-]+)(?<rest>[^{}]*)\}/g;
 
+/**
+ * The node turns PostgreSQL's archiver and subscribers off in the copy's data, but an option of the server would override that. It may be a
+ * word of the command, or stand in a script. Another program's `--archive-mode=zip` stays.
+ */
+const archiveOption = serverOption("archive[-_]mode", "on|always|true|yes|1");
+const subscriberOption = serverOption("max[-_]logical[-_]replication[-_]workers", "[0-9]+");
+
+/** Its first group is the name. The value may be in quotes, and may be a variable. */
+function serverOption(name: string, values: string): RegExp {
+  return new RegExp(String.raw`(?<=^|--|-c\s{0,8}["']?)(${name})=(["']?)(?:${values}|\$\w+|\$+\{[^}]*\})\2(?!\w)`, "gi");
+}
+
 /** Why no copy of it can be kept apart from the original, or undefined. */
 export function explainUncopyable({ template }: WorkloadSpec): string | undefined {
   if (template.kind === "vm") return "is a machine";
@@ -103,11 +115,14 @@ function isolateUses(template: Template, isolation: Isolation): Pick<Template, "
 function withOwnTexts(template: Template, isolation: Isolation): Template {
   const texts = listTexts(template).map((each) => {
     const takesSecrets = each.kind !== "word" || template.commandSecrets === true;
-    const text = takesSecrets ? withOwnSecrets(each.text, isolation) : each.text;
+    const text = withDetachedDatabase(takesSecrets ? withOwnSecrets(each.text, isolation) : each.text);
     return { ...each, text: template.references === true ? withOwnServices(text, template, isolation) : text };
   });
   return withTexts(template, texts);
 }
+
+const withDetachedDatabase = (text: string): string =>
+  text.replaceAll(archiveOption, "$1=off").replaceAll(subscriberOption, "$1=0");
 
 const withOwnSecrets = (text: string, { secretPaths }: Isolation): string =>
   text.replaceAll(secretPieces, (whole, inner: string = "") => {

@@ -10,10 +10,13 @@ export interface AppCopyRow extends CopyIntent {
 }
 export type AppCopy = Stored<AppCopyRow>;
 
-export const appCopies: Table<AppCopyRow, "held"> = {
+export const appCopies: Table<AppCopyRow, "held" | "filling"> = {
   name: "app-copy",
-  // The hold goes by ids, so that a rename does not lift it.
-  indexes: { held: (row) => (row.phase === "ready" ? [] : row.services) },
+  indexes: {
+    // The hold goes by ids, so that a rename does not lift it.
+    held: (row) => (row.phase === "ready" ? [] : row.services),
+    filling: (row) => (row.phase === "ready" ? [] : row.fillings.map(({ into }) => into)),
+  },
 };
 
 export function evolveAppCopy(row: AppCopyRow | undefined, event: AppCopyEvent): AppCopyRow | undefined {

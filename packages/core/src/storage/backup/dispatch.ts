@@ -7,6 +7,7 @@ import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { appCopies } from "../../delivery/app-copy/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
@@ -247,6 +248,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
     ...noted,
     ...(capturesInPasses(world, job.row, node) && { inPasses: true as const }),
     ...keepingTerms(world, job, node),
+    ...(fillsCopy(world, job.row) && { fillsCopy: true as const }),
     ...secretTerms(world, job.row),
     ...serviceTerms(world, job.row, node),
     ...setLabelTerms(world, job, node),
@@ -261,6 +263,11 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
   const withStorage = { ...terms, ...storageTerms(world, job.row, terms) };
   const ordered = VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
   return [...placed.events, ...(replacesData(task) ? endWatch(world, volume) : []), ordered, ...requestFlush(world, task)];
+}
+
+function fillsCopy(world: World, { task, volume }: VolumeJobRow): boolean {
+  const filled = task.kind === "restore" ? [volume] : copyTargetsOf(task);
+  return filled.some((id) => world.by(appCopies, "filling", id).length > 0);
 }
 
 function capturesInPasses(world: World, { task, vm }: VolumeJobRow, node: string): boolean {

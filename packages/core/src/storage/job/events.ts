@@ -78,6 +78,8 @@ export const Terms = Schema.Struct({
   keepAs: Schema.optionalKey(SnapshotName),
   /** The job fails before its swap if the pool lacks the room for `keepAs`. Feature level 9. */
   mustKeep: Schema.optionalKey(Schema.Literal(true)),
+  /** The data is for a copy of an application, so the node cuts each database in it off from the original's peers. Feature level 9. */
+  fillsCopy: Schema.optionalKey(Schema.Literal(true)),
   /** Only of an application's volume: the workload in one of whose instances the hooks run. */
   lead: Schema.optionalKey(Name),
   /** The folders of this volume that a backup leaves out, each below its top. */

@@ -13,6 +13,8 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   needs({ order, task }) {
     // An older agent would restore the base backup alone, and report success.
     if ("replay" in task) return levelFor("databases");
+    // An older agent would leave a copied database connected as the original is.
+    if (order?.fillsCopy === true) return levelFor("applicationCopies");
     return order?.storage === undefined ? 0 : levelFor("ownRepositories");
   },
   render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm, set }, _level, world): JobOrder | undefined =>

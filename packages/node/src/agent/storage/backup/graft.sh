@@ -1,5 +1,5 @@
 # Puts one file or folder of a tree at the same path in another, and follows no link.
-# Arguments: the source's top, the target's top, the path for printf, "copy" or "move", and the endings of the files that go with it.
+# Arguments: the source's top, the target's top, the path for printf, "copy", "move" or "measure", and the endings of the files that go with it.
 # The shell enters each folder of the source and checks where it has arrived, because a copy at rest may still be writing there. Nothing else
 # can write to the target. Parents that the target lacks get the owner and mode that they have in the source.
 
@@ -23,6 +23,7 @@ while :; do
     chmod --reference=. -- "$to"
   fi
 done
+if [ "$4" = measure ]; then du -sx -B1 -- "./$name" | cut -f1; exit; fi
 for ending in "" $5; do
   source=./$name$ending
   rm -rf -- "$to$ending"

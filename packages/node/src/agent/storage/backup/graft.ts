@@ -24,3 +24,9 @@ export async function graft(
   const printed = await runTool("sh", ["-c", script, "sh", from, to, octal(path), how, endings.join(" ")], { ...slow, signal });
   return printed.trim() as Grafted;
 }
+
+/** The bytes that a copy would take. It only makes the parents of the path in the target. */
+export async function measureGraft(from: string, to: string, path: string, signal: AbortSignal): Promise<number> {
+  const printed = await runTool("sh", ["-c", script, "sh", from, to, octal(path), "measure"], { ...slow, signal });
+  return Number(printed) || 0;
+}

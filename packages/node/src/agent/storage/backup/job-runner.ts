@@ -33,7 +33,7 @@ import { arrivingBy, writtenBy, type Instances, type Job, type JobVolume, type V
 import { noteLocalRepository } from "./local-repository.ts";
 import { endLeftMachineCopy } from "./machine-copy.ts";
 import { fitIntoFrame } from "./outcome-size.ts";
-import { noteKeptData, refuseSwapWithoutUndo } from "./replaced-data.ts";
+import { noteKeptData, refuseSwapWithoutRoom, refuseSwapWithoutUndo } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { changePassword } from "./repositories/keys.ts";
 import { Repositories } from "./repositories/repositories.ts";
@@ -266,7 +266,11 @@ export class JobRunner {
         return () => void this.#changes.off("change", checkWriter);
       },
       refuseIfMoved: () => this.#refuseIfMoved(),
-      awaitSwap: () => refuseSwapWithoutUndo(job).then(() => this.#awaitSwap(signal)),
+      awaitSwap: async (excluded) => {
+        await refuseSwapWithoutRoom(job);
+        await refuseSwapWithoutUndo(job, excluded);
+        await this.#awaitSwap(signal);
+      },
       awaitStep: (step, until) => this.#awaitStep(step, until),
       inSlot: (work) => slot.hold(() => (signal.aborted ? Promise.reject(signal.reason as Error) : work()), signal),
       acceptReader: () => this.reader.accept(signal),

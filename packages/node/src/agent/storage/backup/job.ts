@@ -42,6 +42,12 @@ export interface Spared {
   readonly hasChangedSince: (at: number) => Promise<boolean>;
 }
 
+/** The folders that a restore copies from the present data into its stage, once the instance has stopped. */
+export interface Excluded {
+  readonly folders: readonly string[];
+  readonly stage: string;
+}
+
 /** It has the access to its own volume. */
 export interface Job extends Instances, VolumeAccess {
   readonly id: string;
@@ -80,7 +86,7 @@ export interface Job extends Instances, VolumeAccess {
   /** Rejects if a shared volume has had a writer that this node does not know of. */
   readonly refuseIfMoved: () => Promise<void>;
   /** Reports `staged`, and resolves when the swap is ordered, no task has the volume and its epoch mark is raised. */
-  readonly awaitSwap: () => Promise<void>;
+  readonly awaitSwap: (excluded?: Excluded) => Promise<void>;
   /** Reports that the job has reached the step, and resolves when its set has passed it. */
   readonly awaitStep: (step: CaptureStep, signal: AbortSignal) => Promise<void>;
   /**

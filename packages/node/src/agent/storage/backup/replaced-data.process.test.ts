@@ -100,7 +100,7 @@ describe.skipIf(!has("qemu-img"))("a qcow2 image", { timeout: 60_000 }, () => {
     io("read -P 0 1M 1M");
   });
 
-  it("stays as it is if the swap lacks room for an undo, unless the job may do without", async () => {
+  it("stays as it is if the swap lacks room, with an undo or without", async () => {
     const { driver, io, rollBack } = await changedAfterSnapshot();
     const pool = {
       name: "the disk",
@@ -118,7 +118,11 @@ describe.skipIf(!has("qemu-img"))("a qcow2 image", { timeout: 60_000 }, () => {
     const fault = expect.stringContaining("No data has changed");
     expect(await rollBack("one", { keepAs: "kept", mustKeep: true, swap: null })).toEqual({ ...outcome, fault });
     io("read -P 2 0 2M");
-    expect(await rollBack("one", { keepAs: "kept" })).toEqual(outcome);
+    const overfull = expect.stringContaining("the disk has no room for the new data in the image");
+    expect(await rollBack("one", { keepAs: "kept" })).toEqual({ ...outcome, fault: overfull });
+    io("read -P 2 0 2M");
+    pool.freeBytes = 2 * MiB;
+    expect(await rollBack("one")).toEqual({ snapshots: ["one"] });
     io("read -P 1 0 1M");
   });
 });

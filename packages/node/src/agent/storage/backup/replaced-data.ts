@@ -5,16 +5,28 @@ import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { hasSnapshot, refuseOverfill, slow } from "../drivers/content.ts";
 import { FolderContent, isFolder, scratchFolder } from "../drivers/folder-content.ts";
-import { imageIn } from "../drivers/qcow2.ts";
-import { writtenBy, type Job, type JobVolume } from "./job.ts";
+import { imageIn, newDataInImage } from "../drivers/qcow2.ts";
+import { measureGraft } from "./graft.ts";
+import { writtenBy, type Excluded, type Job, type JobVolume } from "./job.ts";
 import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 /** qemu-img check's exit code for an image that only wastes room. */
 const leakedClustersCode = 3;
 const oldBesideNew = "the old data beside the new";
 
-/** Call it when the new data is staged, while the instance still runs. The disks of one driver share a pool. */
-export async function refuseSwapWithoutUndo(job: Job): Promise<void> {
+/** Call it when the new data is staged, while the instance still runs. An image takes a copy of its stage, with an undo or without. */
+export async function refuseSwapWithoutRoom(job: Job): Promise<void> {
+  if (job.order.swap !== null) return;
+  let bytes = 0;
+  for (const disk of writtenBy(job.order).filter(({ driver }) => isImage(driver))) {
+    const stage = scratchFolder(await job.on(disk).place());
+    if (await isFolder(stage)) bytes += await measureFolder(stage);
+    await refuseOverfill(await job.on(disk).driver(), bytes, newDataInImage);
+  }
+}
+
+/** Call it at the same time. The disks of one driver share a pool. */
+export async function refuseSwapWithoutUndo(job: Job, excluded?: Excluded): Promise<void> {
   const { keepAs: name, mustKeep, swap, task } = job.order;
   if (name === undefined || mustKeep !== true || swap !== null) return;
   const needed = new Map<string, number>();
@@ -24,6 +36,7 @@ export async function refuseSwapWithoutUndo(job: Job): Promise<void> {
     let bytes = (needed.get(disk.driver) ?? 0) + (await measureSwap(job, driver, disk, true));
     // The stage of single paths gets the other files only when the instance has stopped.
     if (task.kind === "restore" && task.path !== undefined) bytes += (await driver.measureStagedCopy?.(disk.volume)) ?? 0;
+    if (excluded !== undefined) bytes += await measureExcluded(job, driver, excluded);
     needed.set(disk.driver, bytes);
     await refuseOverfill(driver, bytes, oldBesideNew).catch((cause: unknown) => {
       noteNotKept(job, name, cause);
@@ -82,6 +95,15 @@ async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume, withNe
   if (isImage(disk.driver)) return measureImageSwap(await job.on(disk).place());
   if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name, withNewSnapshot)) ?? 0;
   return (await driver.measureSwap?.(disk.volume, withNewSnapshot)) ?? 0;
+}
+
+/** Where the swap copies files, the stage gets the folders once, and the volume once more from the stage. */
+async function measureExcluded(job: Job, driver: DiskDriver, { folders, stage }: Excluded): Promise<number> {
+  if (driver.measureStagedCopy === undefined || folders.length === 0) return 0;
+  const present = await driver.attachReader(job.order.volume);
+  let bytes = 0;
+  for (const folder of folders) bytes += await measureGraft(present.path, stage, folder, job.signal);
+  return 2 * bytes;
 }
 
 /** The rollback of one volume is staged only after the instance has stopped. Its stage, and the copy of that, are at most the image's size. */

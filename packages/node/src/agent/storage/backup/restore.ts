@@ -40,12 +40,14 @@ export async function restore(job: Job, from: string, backup: string, target?: R
       const { stageDatabase } = await import("../database/restore.ts");
       await stageDatabase({ ...job, signal: withRoom }, { source, database, replay, stage: stage.path, downloadBase });
     });
+    await detachIfCopy(job, stage);
     await unpackSecrets(job, source);
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await noteOriginOf(job, source, stage);
-    await job.awaitSwap();
-    await keepExcluded(job, machine ? [] : excludedIn(source), stage.path);
+    const excluded = machine ? [] : excludedIn(source);
+    await job.awaitSwap({ folders: excluded, stage: stage.path });
+    await keepExcluded(job, excluded, stage.path);
     await keepReplacedData(job, job.order);
     await notes.set("tenant", tenant ?? "");
   });
@@ -78,6 +80,10 @@ export async function noteOriginOf(job: Job, { host }: Source, stage: Disk): Pro
   const [original = ""] = host.split("@", 1);
   if (original === job.order.volume || !isId(original)) return;
   await noteOriginal(await job.notes(), stage, original, await job.on({ ...job.order, volume: original }).notes());
+}
+
+export async function detachIfCopy({ order }: Job, stage: Disk): Promise<void> {
+  if (order.fillsCopy === true) await (await import("../database/servers.ts")).detachCopy(stage.path);
 }
 
 /** The top folder keeps its owner and mode, which a container may have set. */

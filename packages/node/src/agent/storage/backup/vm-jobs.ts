@@ -15,6 +15,7 @@ import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
 import { isPooled, writtenBy, type Job, type JobVolume } from "./job.ts";
 import { keepReplacedData } from "./replaced-data.ts";
+import { detachIfCopy } from "./restore.ts";
 import { noteOriginal } from "../volumes/originals.ts";
 import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
@@ -168,6 +169,7 @@ export async function cloneDisks(job: Job, disks: readonly JobVolume[], name: st
         await withRoom((signal) => copyDisk(source, draft, vm?.clone?.keepsTpm === true, signal));
         await source.close();
         if (vm === undefined) await noteOriginal(await job.on(target).notes(), draft, volume, await job.notes());
+        await detachIfCopy(job, draft);
         await meet();
       };
       try {

@@ -1,5 +1,5 @@
 /** Reads files of a data folder. The database's container controls that folder, so no link below it is followed. */
-import { constants, open, type FileHandle } from "node:fs/promises";
+import { constants, open, rm, type FileHandle } from "node:fs/promises";
 import { ifErrno, OpenFolder } from "../../workloads/runtime/container/filling/open-folder.ts";
 
 const ifAbsent = ifErrno("ENOENT", "ENOTDIR", "ELOOP", "ENXIO");
@@ -37,3 +37,10 @@ export function readBytes(folder: string, path: string, from: number, bytes: num
 /** Of a small file, with one character for each byte. */
 export const readText = async (folder: string, path: string): Promise<string | undefined> =>
   (await readBytes(folder, path, 0, 2 ** 20))?.toString("latin1");
+
+export function removeFile(folder: string, name: string): Promise<void> {
+  return withFolder(folder, [], async (parent) => {
+    await rm(parent.at(name), { force: true });
+    await parent.handle.sync();
+  });
+}

@@ -83,6 +83,12 @@ export async function unblockStart(mount: Mount): Promise<void> {
     await inDataFolder(mount.top, database.path, async (folder) => engine.unblockStart?.(pathOf(folder)));
 }
 
+/** `top` is the folder of a volume that no task has yet. */
+export async function detachCopy(top: string): Promise<void> {
+  for (const path of await listDataFolders(top))
+    await inDataFolder(top, path, async (folder) => (await recognise(pathOf(folder)))?.engine.detachCopy?.(pathOf(folder)));
+}
+
 async function recognise(folder: string) {
   for (const engine of Object.values(engines)) {
     const kind = await engine.recognise(folder);

@@ -2,6 +2,7 @@
  * A virtual machine's volume as one qcow2 image in a folder, with its snapshots inside. The commands are those of qemu-img(1), and of QMP,
  * the protocol of a running QEMU's monitor. Backups and restores see the disk as the raw file disk.raw.
  */
+import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -16,6 +17,7 @@ import {
   hasSnapshot,
   noData,
   noSnapshot,
+  refuseOverfill,
   slow,
   type Hold,
   type OpenSnapshot,
@@ -49,6 +51,8 @@ const readingIn = (folder: string, name: string): string => join(folder, `read-$
 const baseIn = (folder: string, name: string): string => join(folder, `base-${checkedName(name)}.qcow2`);
 /** The prefix of snapshot names. Without it, qemu-img would take a numeric name for a snapshot's id. */
 const prefix = "aether-";
+
+export const newDataInImage = "the new data in the image";
 
 const qemuImg = (...words: readonly string[]) => runTool("qemu-img", words, slow);
 
@@ -164,9 +168,9 @@ export class Qcow2Driver implements DiskDriver {
   async replace(id: string, sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const isNew = !(await this.has(id));
     // A new volume gets its folder only with the staged data in it. After a failure, an empty folder would count as the volume's data.
-    if (isNew) await this.#folders.replace(id, sizeBytes, "device", ({ path }) => stageRawImage(path, path, fill));
+    if (isNew) await this.#folders.replace(id, sizeBytes, "device", ({ path }) => stageRawImage(this, path, path, fill));
     const { path: folder } = await this.attach(id, sizeBytes);
-    if (!isNew) await withScratch(folder, (temporary) => stageRawImage(temporary, folder, fill));
+    if (!isNew) await withScratch(folder, (temporary) => stageRawImage(this, temporary, folder, fill));
     await finishRestore(folder);
   }
 
@@ -174,11 +178,18 @@ export class Qcow2Driver implements DiskDriver {
 }
 
 /** Has `fill` write disk.raw into `temporary`, and commits it as the restored image of `folder`. `finishRestore` converts it. */
-async function stageRawImage(temporary: string, folder: string, fill: (stage: Disk) => Promise<void>): Promise<void> {
+async function stageRawImage(
+  driver: DiskDriver,
+  temporary: string,
+  folder: string,
+  fill: (stage: Disk) => Promise<void>,
+): Promise<void> {
   const raw = join(temporary, "disk.raw");
   await fill({ type: "folder", path: temporary });
   if (!(await isFile(raw))) throw new Error("this is not a machine's disk: it has no file disk.raw");
   await syncPaths([raw], slow);
+  // After the commit a full disk would leave the image half overwritten. Clusters that a snapshot shares are not written in place.
+  await refuseOverfill(driver, (await stat(raw)).blocks * 512, newDataInImage);
   // The backup of a root disk in a folder also holds the firmware's files. The next start takes them from here (firmware.ts).
   for (const name of temporary === folder ? [] : Object.values(firmwareFiles))
     if (await isFile(join(temporary, name))) await move(join(temporary, name), join(folder, name));

@@ -1,6 +1,6 @@
 /** MariaDB 10.6 and later (docs/internals/storage.md). */
 import type { Engine, Server } from "../engine.ts";
-import { readBytes, readText } from "../folder-files.ts";
+import { readBytes, readText, removeFile } from "../folder-files.ts";
 import { backUp } from "./base-backup.ts";
 import { findLogObstacle, readLog, releaseLog, stopKeepingLog } from "./binary-log.ts";
 import { drill } from "./check.ts";
@@ -18,6 +18,7 @@ export const mariadb: Engine = {
   releaseLog,
   boundLog,
   stopKeepingLog,
+  detachCopy,
   setPassword,
   prepare,
   drill,
@@ -73,6 +74,11 @@ async function findObstacle(server: Server): Promise<string | null> {
 async function isReplica(folder: string): Promise<boolean> {
   if ((await readText(folder, "master.info")) !== undefined) return true;
   return ((await readText(folder, "multi-master.info")) ?? "").trim() !== "";
+}
+
+/** A primary drops the original when a second replica connects with its `server_id`. */
+async function detachCopy(folder: string): Promise<void> {
+  for (const name of ["master.info", "multi-master.info"]) await removeFile(folder, name);
 }
 
 /** Such a table leaves a link file in its database's folder. A restored server would follow it, and not open the restored table. */

@@ -2,6 +2,7 @@
 import type { Engine } from "../engine.ts";
 import { backUp } from "./base-backup.ts";
 import { drill } from "./check.ts";
+import { detachCopy } from "./detach.ts";
 import { recognise } from "./recognise.ts";
 import { readLog, releaseLog, stopKeepingLog } from "./log.ts";
 import { findObstacle } from "./obstacles.ts";
@@ -20,6 +21,7 @@ export const postgresql: Engine = {
   releaseLog,
   stopKeepingLog,
   unblockStart: removeSlotAfterFailedStart,
+  detachCopy,
   setPassword,
   prepare,
   drill,

@@ -95,10 +95,3 @@ export function writeOwnedFile(folder: string, name: string, text: string): Prom
     await parent.handle.sync();
   });
 }
-
-export function removeFile(folder: string, name: string): Promise<void> {
-  return withFolder(folder, [], async (parent) => {
-    await rm(parent.at(name), { force: true });
-    await parent.handle.sync();
-  });
-}

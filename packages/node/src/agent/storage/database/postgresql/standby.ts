@@ -3,13 +3,13 @@ import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningStandby, StandbyEngine, StandbySite } from "../standby-engine.ts";
 import { findServerProcess } from "../server-process.ts";
-import { readText } from "../folder-files.ts";
+import { readText, removeFile } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
 import { readAnswer } from "../program-output.ts";
 import { explainEnd, startProgram } from "./programs.ts";
 import { runSql, sqlText } from "./psql.ts";
 import { logSlot } from "./slot.ts";
-import { readControl, readRun, removeFile, setAwaited, withoutWaiting, writeOwnedFile } from "./standby-files.ts";
+import { readControl, readRun, setAwaited, withoutWaiting, writeOwnedFile } from "./standby-files.ts";
 import * as ofPrimary from "./standby-primary.ts";
 import { settingsFiles, standbySlot, type Primary } from "./standby-primary.ts";
 
