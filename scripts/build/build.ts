@@ -63,6 +63,15 @@ const embedPage = (filter: RegExp, { texts }: typeof page): Plugin => ({
   },
 });
 
+/** Making the OpenAPI document would stop a member for seconds. A test keeps the committed one equal to the routes. */
+const embedApiDocument: Plugin = {
+  name: "embed-api-document",
+  setup(plugin) {
+    const contents = `export const openApiDocument = () => ${packText(readFileSync(at("fixtures/api/openapi.json"), "utf8"))};`;
+    plugin.onLoad({ filter: /core\/src\/api\/document\.ts$/ }, () => ({ contents }));
+  },
+};
+
 const shared: BuildOptions = {
   absWorkingDir: root,
   bundle: true,
@@ -180,6 +189,7 @@ const metafiles = [
       composeConverter.plugin,
       hashThread.plugin,
       packedUndici,
+      embedApiDocument,
       embedPage(/dashboard-page\/bundle\.ts$/, page),
     ],
   }),

@@ -52,6 +52,11 @@ describe("aetherd", () => {
     for (const word of ["--config FILE", "AETHER_NODE_CONFIG", "SIGTERM", "Exit codes"]) expect(help.out).toContain(word);
   });
 
+  it("serves the committed OpenAPI document, and so spends no turn on making one", async () => {
+    const committed = readFileSync(join(import.meta.dirname, "../../../../fixtures/api/openapi.json"), "utf8");
+    expect((await operator.ask("GET", node.address, "/openapi.json")).body).toEqual(JSON.parse(committed));
+  });
+
   it("names every wrong key of its configuration with what was expected, and no secret", () => {
     const { tls } = configuration();
     const bad = variant("bad", { listen: { host: "127.0.0.1", port: "x" }, speed: 3, tls: { ...(tls as Row), key: "SECRET" } });

@@ -25,7 +25,6 @@ export interface StatusParts {
 }
 
 const ok = { ok: true } as const;
-let document: string | undefined;
 
 export const statusHandlers: readonly Handler<StatusParts>[] = [
   handle(healthRoutes.routes.live, () => ok),
@@ -33,7 +32,7 @@ export const statusHandlers: readonly Handler<StatusParts>[] = [
   handleRaw(peerRoutes.routes.status, (d, { res }) => send(res, "application/json", JSON.stringify(d.peerStatus()))),
   handleRaw(diagnosticRoutes.routes.log, (d, { res, call }) => serveLog(d.logTail, call.url.searchParams, res)),
   handleRaw(diagnosticRoutes.routes.metrics, serveMetrics),
-  handleRaw(diagnosticRoutes.routes.openapi, (_d, { res }) => send(res, "application/json", (document ??= openApiDocument()))),
+  handleRaw(diagnosticRoutes.routes.openapi, (_d, { res }) => send(res, "application/json", openApiDocument())),
 ];
 
 /** Ready to serve: this member takes part in consensus and knows a leader. */
