@@ -10,7 +10,7 @@ import { buildRecordPath, readBuildRecord } from "./record.ts";
 const runNode = (...args: string[]) => spawnSync(process.execPath, args, { cwd: root, encoding: "utf8" });
 
 it.for([
-  ["packages/cli/bin/aether.js", "version"],
+  ["--enable-source-maps", "packages/cli/bin/aether.js", "version"],
   ["--enable-source-maps", "packages/cli/dist/aetherd.js", "--version"],
 ])("a stack trace of %s %s names the TypeScript file and line", (args) => {
   const breakOutput = "data:text/javascript,process.stdout.write = () => { console.trace(); process.exit(1); }";

@@ -35,8 +35,6 @@ export async function launch(name, shim, source) {
   if (isCheckout && entry === bundle) {
     const { warnOfOldBundle } = await import("./last-build.js");
     warnOfOldBundle(join(dirname(file), "../../.."));
-    // A daemon would stand still while Node decodes its large map, so a daemon needs --enable-source-maps.
-    if (name === "aether") process.setSourceMapsEnabled(true);
   }
   await import(pathToFileURL(entry).href);
 }
