@@ -1,4 +1,7 @@
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { openSnapshots } from "../snapshots.ts";
 import { openLevelDbState } from "./state-db.ts";
 import { OneMember, picture } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";
@@ -102,3 +105,27 @@ it("a long history is read only where the thing occurs, also after a compaction 
   reads.mockRestore();
   expect(await m.store.history("box", "b1", 1, 10)).toEqual(rare);
 }, 120_000);
+
+it("a lost snapshot is replaced though no entry may go, so that the state can be rebuilt beside a compacted log", async () => {
+  let oldestWanted = Infinity;
+  const retention = { oldestWanted: async () => oldestWanted, bytesMax: () => undefined };
+  const member = await leading({ snapshotEveryEntries: 50, retention });
+  member.fill(60);
+  member.commit();
+  await expect.poll(() => member.log.first()).toBeGreaterThan(1);
+
+  oldestWanted = member.log.first();
+  await member.store.close();
+  await rm(join(member.dir, "snap"), { recursive: true });
+  member.snapshots = await openSnapshots(join(member.dir, "snap"));
+  await member.open();
+  member.fill(1);
+  member.commit();
+  await expect.poll(() => member.snapshots.latest()).not.toBeNull();
+
+  const before = picture(member);
+  await member.store.close();
+  await rm(member.state, { recursive: true });
+  await member.open();
+  expect(picture(member)).toEqual(before);
+});

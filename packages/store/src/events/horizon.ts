@@ -1,7 +1,7 @@
 /**
  * Keeps the log from growing for ever: a snapshot every so many entries or at the log's limit of size, then the log, history and digests
  * behind it go. An entry stays while it is among the newest or is young enough, unless the log is too large. While all entries are young
- * enough no snapshot is made, because the log still has all that one would hold.
+ * enough no snapshot is made, as long as the state can be rebuilt without a new one.
  */
 import type { Index, LogView, SnapshotStore } from "@aether/raft/internal/types";
 import type { ConsensusPort, EventStore, EventStoreOptions, LogRetention } from "../types.ts";
@@ -71,7 +71,7 @@ export class Horizon {
     const { options, log, disk, retention, applied } = this.parts;
     try {
       const oldestWanted = retention === undefined ? Infinity : await retention.rules.oldestWanted(retention.store);
-      if (oldestWanted <= log.first() && this.firstWithinLimit() === null) {
+      if (oldestWanted <= log.first() && this.firstWithinLimit() === null && this.canRebuildState()) {
         this.skippedAt = applied();
         return;
       }
@@ -89,6 +89,12 @@ export class Horizon {
       return;
     }
     if (!this.stopped) await disk.trim(log.first());
+  }
+
+  /** False when the snapshot on which a compacted log rests was found damaged. */
+  private canRebuildState(): boolean {
+    const { log, snapshots } = this.parts;
+    return log.first() <= (snapshots.latest()?.id.index ?? 0) + 1;
   }
 
   private postpone(): void {
