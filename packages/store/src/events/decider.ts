@@ -96,8 +96,8 @@ export class Decider {
       return;
     }
     const steps = this.decide(s, known, done);
-    if (this.queue.length === 0 && known.type.decideInSteps === undefined) finish(steps);
-    else this.queue.add({ command: s.command.type, steps, refuse: (rejection) => done(this.refused(rejection)) });
+    if (this.queue.length === 0 && known.type.decideInSteps === undefined) return finish(steps);
+    this.queue.add({ command: s.command.type, actor: s.actor, steps, refuse: (rejection) => done(this.refused(rejection)) });
   }
 
   /** Called for each applied entry, in order, after the rows changed. The callers it settles are told by the batch's end. */

@@ -4,6 +4,7 @@ import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { byName } from "@aether/core/internal/kernel/world";
 import { expect, it, onTestFinished } from "vitest";
 import { eventLoop } from "../timing.ts";
+import type { Answer } from "../types.ts";
 import { boxNoun, filled, type Box } from "./testing/box-noun.ts";
 import { OneMember } from "./testing/one-member.ts";
 
@@ -62,6 +63,20 @@ it("a long decision takes several turns, reads one state while entries commit, a
     { index: 5, answer: { content: 6 } },
     { index: 3, answer: 5 },
   ]);
+});
+
+it("a client's flood of long decisions lets the cluster's own commands go first, and other clients in turn", async () => {
+  const { member, runTurns } = await startLeader();
+  const fill = { type: "FillBox", id: "a", content: 1 };
+  await member.ask(fill);
+  const flood = [member.ask(sum), member.ask(sum), member.ask(sum), member.ask(sum)];
+  const ofOther = member.ask({ ...fill, id: "b" }, null, { name: "otto", role: "operator" });
+  const ofAgent = ["c", "d"].map((id) => member.ask({ ...fill, id }, null, { name: "n1", role: "agent" }));
+  runTurns();
+  const indexesOf = async (asked: Promise<Answer>[]) => (await Promise.all(asked)).map((answer) => answer.ok && answer.index);
+  expect(await indexesOf(ofAgent)).toEqual([4, 5]);
+  expect(await indexesOf([ofOther])).toEqual([7]);
+  expect(await indexesOf(flood)).toEqual([3, 6, 8, 9]);
 });
 
 it("a leader that is deposed in the middle writes nothing, also if it leads again, and tells all who wait", async () => {
