@@ -29,7 +29,7 @@ export interface Engine {
   /** The instance has ended by itself. If what keeps the log may have kept its server from starting, that goes. `folder` is a path on the node. */
   unblockStart?(folder: string): Promise<void>;
   /** The data is for a copy of its application, so its server must take nothing from the original's peers, and write into no archive. */
-  detachCopy?(folder: string): Promise<void>;
+  detachCopy?(folder: string, version: string): Promise<void>;
   /** Resolves with why the server has refused, or null. It rejects if that is not known. The password reaches no command line and no log. */
   setPassword(server: Server, users: readonly string[], password: string): Promise<string | null>;
   /**

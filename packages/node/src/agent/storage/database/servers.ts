@@ -86,7 +86,10 @@ export async function unblockStart(mount: Mount): Promise<void> {
 /** `top` is the folder of a volume that no task has yet. */
 export async function detachCopy(top: string): Promise<void> {
   for (const path of await listDataFolders(top))
-    await inDataFolder(top, path, async (folder) => (await recognise(pathOf(folder)))?.engine.detachCopy?.(pathOf(folder)));
+    await inDataFolder(top, path, async (folder) => {
+      const recognised = await recognise(pathOf(folder));
+      await recognised?.engine.detachCopy?.(pathOf(folder), recognised.kind.version);
+    });
 }
 
 async function recognise(folder: string) {

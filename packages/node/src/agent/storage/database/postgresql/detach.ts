@@ -2,19 +2,21 @@
 import { readText } from "../folder-files.ts";
 import { autoConf, writeOwnedFile } from "./standby-files.ts";
 
+/** A server does not start with a setting that its version does not know. */
 const settings = [
   // This covers `archive_command` and `archive_library`.
-  "archive_mode = 'off'",
+  { line: "archive_mode = 'off'", sinceMajor: 9 },
   // A subscription would move the original's slot at the publisher past rows that the original then never gets.
-  "max_logical_replication_workers = '0'",
+  { line: "max_logical_replication_workers = '0'", sinceMajor: 10 },
   // A standby would release the log that the original's slot keeps, and delete from the archive.
-  "primary_slot_name = ''",
-  "archive_cleanup_command = ''",
-  "recovery_end_command = ''",
+  { line: "primary_slot_name = ''", sinceMajor: 12 },
+  { line: "archive_cleanup_command = ''", sinceMajor: 12 },
+  { line: "recovery_end_command = ''", sinceMajor: 12 },
 ];
 
 /** The last line of this file overrides all other files. core's app-copy/isolate.ts deals with the command line. */
-export async function detachCopy(folder: string): Promise<void> {
+export async function detachCopy(folder: string, version: string): Promise<void> {
+  const lines = settings.filter(({ sinceMajor }) => Number(version) >= sinceMajor).map(({ line }) => line);
   const present = (await readText(folder, autoConf)) ?? "";
-  await writeOwnedFile(folder, autoConf, [present, ...settings, ""].join("\n"));
+  await writeOwnedFile(folder, autoConf, [present, ...lines, ""].join("\n"));
 }
