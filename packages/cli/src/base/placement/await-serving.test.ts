@@ -87,12 +87,22 @@ it.for([
   },
 );
 
+it.for([
+  { awaiting: {}, state: "down" },
+  { awaiting: { forgivesFrontPages: true }, state: "serves" },
+])("without a comparison, a failing front page beside a passing check is $state for $awaiting", async ({ awaiting, state }) => {
+  const call = async (_method: string, path: string) =>
+    path.includes("visit=strict") ? { state: "down", outages: [errors] } : { state: "serves", outages: [] };
+  const shell = { err: () => undefined } as unknown as Shell;
+  expect(await awaitServing({ call } as unknown as Api, shell, { ...awaiting, withinMs: 0 })).toMatchObject({ state });
+});
+
 it("only a visit gets the long timeout, which would make a slow member a line of a script's log", async () => {
   const call = vi.fn<Api["call"]>().mockResolvedValue({ state: "serves", outages: [] });
   await awaitServing({ call } as unknown as Api, { err: () => undefined } as unknown as Shell, {});
   expect(call.mock.calls.map(([, path, options]) => [path, options?.timeoutMs])).toEqual([
     ["/v1/serving?visit=false", undefined],
-    ["/v1/serving?visit=true", 30_000],
+    ["/v1/serving?visit=strict", 30_000],
   ]);
 });
 

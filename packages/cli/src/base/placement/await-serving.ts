@@ -17,6 +17,11 @@ export interface Awaiting {
   readonly before?: readonly Outage[];
   /** Front pages that failed before the command, as that of an API may always do. They are waited for and listed, but fail nothing. */
   readonly failedPages?: readonly Outage[];
+  /**
+   * An API may answer at its check's path in place of a front page. So does many a site whose database refuses it, which is the usual fault
+   * after data has come back.
+   */
+  readonly forgivesFrontPages?: boolean;
   /** What is none of the command's business. It is not even listed. */
   readonly ignores?: (outage: Outage) => boolean;
   readonly withinMs?: number | undefined;
@@ -133,7 +138,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
 
   /** A check's path does not make up for a front page that was answered before the command. */
   async function visitServices() {
-    if (awaiting.failedPages === undefined) return read("true");
+    if (awaiting.forgivesFrontPages === true) return read("true");
     const strictly = await read("strict");
     return strictly.awaited.length > 0 && strictly.awaited.every(hasFailedBefore) ? read("true") : strictly;
   }
