@@ -16,12 +16,12 @@ import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
-import { visitFrontPages, visitLeniently, visitService } from "../delivery/routing/visit.ts";
+import { visitFrontPages, visitService } from "../delivery/routing/visit.ts";
 import type { TelemetryService } from "./telemetry/service.ts";
 
 type Parts = WorldParts & Pick<AgentParts, "agents"> & { readonly telemetry: Pick<TelemetryService, "readRecentTraffic"> };
 
-const visitKinds = { true: visitLeniently, strict: visitService, "front-page": visitFrontPages };
+const visitKinds = { true: visitService, "front-page": visitFrontPages };
 
 export function servingHandler(): Handler<Parts> {
   const running = new Map<string, Promise<Visit>>();

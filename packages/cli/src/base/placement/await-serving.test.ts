@@ -16,7 +16,7 @@ const errors = {
   rule: "route-failing",
 };
 
-type Outages = readonly { readonly why: string; readonly rule?: string; readonly isForgiven?: boolean }[];
+type Outages = readonly { readonly why: string; readonly rule?: string }[];
 
 /** The cluster has the outages `before`, then `during` for `duringMs`, and then `after`. */
 async function change(before: Outages, during: Outages, after: Outages, duringMs = 5_000, frontPages: Outages = []) {
@@ -25,10 +25,7 @@ async function change(before: Outages, during: Outages, after: Outages, duringMs
   let readOutages = (): Outages => before;
   const call = async (_method: string, path: string) => {
     if (path.includes("visit=front-page")) return { state: "down", outages: frontPages };
-    const outages = readOutages().filter(
-      ({ rule, isForgiven }) =>
-        rule === undefined || path.includes("visit=strict") || (path.includes("visit=true") && !isForgiven),
-    );
+    const outages = readOutages().filter(({ rule }) => rule === undefined || path.includes("visit=true"));
     return { state: outages.length === 0 ? "serves" : "down", outages };
   };
   let printed = "";
@@ -76,33 +73,12 @@ it("a front page that has failed while the visitors were served fails nothing, a
   expect(await change([], [starting], [errors], 5_000, [frontPage])).toMatchObject({ code: exit.notReady });
 });
 
-it.for([
-  { frontPages: [], code: exit.notReady, seconds: 30 },
-  { frontPages: [errors], code: exit.done, seconds: 0 },
-])(
-  "the check's path makes up for a front page only if that has failed before: exit $code",
-  async ({ frontPages, ...expected }) => {
-    const onlyFrontPage = { ...errors, isForgiven: true };
-    expect(await change([], [], [onlyFrontPage], 0, frontPages)).toMatchObject(expected);
-  },
-);
-
-it.for([
-  { awaiting: {}, state: "down" },
-  { awaiting: { forgivesFrontPages: true }, state: "serves" },
-])("without a comparison, a failing front page beside a passing check is $state for $awaiting", async ({ awaiting, state }) => {
-  const call = async (_method: string, path: string) =>
-    path.includes("visit=strict") ? { state: "down", outages: [errors] } : { state: "serves", outages: [] };
-  const shell = { err: () => undefined } as unknown as Shell;
-  expect(await awaitServing({ call } as unknown as Api, shell, { ...awaiting, withinMs: 0 })).toMatchObject({ state });
-});
-
 it("only a visit gets the long timeout, which would make a slow member a line of a script's log", async () => {
   const call = vi.fn<Api["call"]>().mockResolvedValue({ state: "serves", outages: [] });
   await awaitServing({ call } as unknown as Api, { err: () => undefined } as unknown as Shell, {});
   expect(call.mock.calls.map(([, path, options]) => [path, options?.timeoutMs])).toEqual([
     ["/v1/serving?visit=false", undefined],
-    ["/v1/serving?visit=strict", 30_000],
+    ["/v1/serving?visit=true", 30_000],
   ]);
 });
 

@@ -17,11 +17,6 @@ export interface Awaiting {
   readonly before?: readonly Outage[];
   /** Front pages that failed before the command, as that of an API may always do. They are waited for and listed, but fail nothing. */
   readonly failedPages?: readonly Outage[];
-  /**
-   * An API may answer at its check's path in place of a front page. So does many a site whose database refuses it, which is the usual fault
-   * after data has come back.
-   */
-  readonly forgivesFrontPages?: boolean;
   /** What is none of the command's business. It is not even listed. */
   readonly ignores?: (outage: Outage) => boolean;
   readonly withinMs?: number | undefined;
@@ -57,7 +52,7 @@ export async function readOutages(api: Api, volume?: string): Promise<readonly O
 export function readServing(
   api: Api,
   scope: ServingScope = {},
-  visit: "true" | "strict" | "false" | "front-page" | "recent" = "true",
+  visit: "true" | "false" | "front-page" | "recent" = "true",
 ): Promise<Serving> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
   const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
@@ -127,7 +122,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
   const isUnexpected = (outage: Outage): boolean =>
     outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
-  async function read(visit: "true" | "strict" | "false") {
+  async function read(visit: "true" | "false") {
     const { state, outages } = await readServing(api, scope, visit);
     const down = outages.filter((outage) => !ignores(outage));
     const causes = new Map(down.map(({ id, why }) => [id, why]));
@@ -136,17 +131,10 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
     return { state, down, awaited: listAwaited(down, unchanged) };
   }
 
-  /** A check's path does not make up for a front page that was answered before the command. */
-  async function visitServices() {
-    if (awaiting.forgivesFrontPages === true) return read("true");
-    const strictly = await read("strict");
-    return strictly.awaited.length > 0 && strictly.awaited.every(hasFailedBefore) ? read("true") : strictly;
-  }
-
   async function probe(): Promise<Probed<Ending>> {
     // Visitors are watched only when all else is there.
     const byRows = await read("false");
-    const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await visitServices();
+    const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await read("true");
     const ending = { state, down, unexpected: awaited.filter(isUnexpected) };
     const isStarting = awaited.some(({ outlook }) => outlook === "starting");
     if (isStarting) lastStartingAt = performance.now();

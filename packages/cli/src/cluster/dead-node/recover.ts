@@ -130,7 +130,7 @@ async function refuseReturnedNode(api: Api, node: string): Promise<void> {
 
 /** What is broken outside the applications of these volumes. While its cause stays the same, it is listed and fails nothing. */
 async function listOtherOutages(api: Api, volumes: readonly VolumeRecovery[]): Promise<readonly Outage[]> {
-  const broken = (await readServing(api, {}, "strict")).outages.filter(({ outlook }) => outlook !== "starting");
+  const broken = (await readServing(api)).outages.filter(({ outlook }) => outlook !== "starting");
   const related = new Set<string>();
   for (const { volume } of volumes) for (const { id } of await readOutages(api, volume)) related.add(id);
   return broken.filter(({ id }) => !related.has(id));

@@ -251,7 +251,6 @@ export async function requireServing(
   const { down } = await awaitServing(connection.api, shell, {
     scope: { workloads: services },
     withinMs: call.duration("timeout") ?? servingMs,
-    forgivesFrontPages: true,
     // Many programs fail their requests until their data is imported.
     ignores: (outage) => lacksData && failsRequests(outage),
   });

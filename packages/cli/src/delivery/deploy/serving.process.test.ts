@@ -10,11 +10,11 @@ const clusterFile = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "
 const operator = new Operator("serving", clusterFile);
 const long = { timeout: 240_000 };
 
-/** It takes a second to start. With the password "stale" it fails writes, with "wrong" all but its check, and with "api" its front page. */
+/** It takes a second to start. With the password "stale" it fails writes, with "wrong" all but its check, and with "index" its front page. */
 const program = `const { PASSWORD, PORT } = process.env;
 const server = require("node:http").createServer(({ method, url }, response) => {
   const fails = url !== "/health" && (PASSWORD === "wrong" || (PASSWORD === "stale" && method === "POST"));
-  response.writeHead(fails || (PASSWORD === "api" && url === "/") ? 500 : url === "/" ? 404 : 200).end(PASSWORD);
+  response.writeHead(fails || (PASSWORD === "index" && url === "/") ? 500 : url === "/" ? 404 : 200).end(PASSWORD);
 });
 setTimeout(() => server.listen(PORT), 1000);`;
 
@@ -58,9 +58,9 @@ it("a deployment without a new release fails if nobody visits, and the front pag
   expect(await deploy()).toMatchObject({ code: exit.notReady, stderr });
 });
 
-it("an API whose front page alone fails is asked at its check's path", long, async () => {
-  await setPassword("api", "--detach");
-  expect(await deploy()).toMatchObject({ code: exit.done, stderr: expect.not.stringContaining("still down") });
+it("a passing check and other pages do not make up for a front page that fails", long, async () => {
+  await setPassword("index", "--detach");
+  expect(await deploy()).toMatchObject({ code: exit.notReady, stderr: expect.stringContaining("answers with the status 500") });
 });
 
 it("a changed secret ends when the new value serves", long, async () => {

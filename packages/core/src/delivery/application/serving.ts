@@ -3,8 +3,7 @@
  *
  * 1. The rows must show no outage: instances are ready, and the entrances lead to them (outage.ts).
  * 2. The requests that the entrances count meanwhile must succeed, because a health check often does not touch the database.
- * 3. If nobody has come, the front page of each route must answer in time, and without a server's error. A program that has no
- *    front page may answer at its declared path instead (visit.ts of the member).
+ * 3. If nobody has come, the front page of each route must answer in time, and without a server's error.
  *
  * Requests say nothing about a service that the operator has put into maintenance, or from which they have taken something that it needs.
  */

@@ -1,13 +1,7 @@
 /** The question that makes an entrance ask a service for the front page of each route. Agents load it, so it holds no Schema. */
 
+/** The question's body is the id of the service. */
 export const frontPageTopic = "front-page";
-
-export interface FrontPageQuestion {
-  readonly service: string;
-  /** Another path to ask for. Without a leading slash it lies below each route. */
-  readonly path?: string;
-}
-
 /** An entrance waits so long for the answers. A program that has just started may take seconds for its first page. */
 export const frontPageMs = 8_000;
 /** Many programs answer so to a method that they do not offer. */

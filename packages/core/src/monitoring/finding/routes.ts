@@ -35,14 +35,13 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
       "`volumes` and `workloads` are ids with commas between them, and stand for their whole applications. Without these and " +
       "`application`, it is about all that you may see. The entrances watch the visitors for up to 2 s. If none comes, they ask for " +
       "the front page of each route. `visit=false` leaves both out, and `visit=front-page` the watch. " +
-      "A front page's error is forgiven if the check's path and an unknown path answer without one, unless `visit=strict`. " +
       "`visit=recent` goes by the requests of the last minutes instead, as the cluster's health does. " +
       `At most ${visitedServicesMax} services are visited.`,
     query: {
       application: Schema.optionalKey(text(200)),
       volumes: Schema.optionalKey(text(8_000)),
       workloads: Schema.optionalKey(text(8_000)),
-      visit: Schema.optionalKey(Schema.Literals(["true", "false", "front-page", "strict", "recent"])),
+      visit: Schema.optionalKey(Schema.Literals(["true", "false", "front-page", "recent"])),
     },
     success: named(
       "Serving",

@@ -7,10 +7,10 @@ import {
   type ServingScope,
 } from "@aether/core/internal/delivery/application/serving";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import { frontPageTopic, type FrontPageQuestion } from "@aether/core/internal/delivery/routing/front-page";
+import { frontPageTopic } from "@aether/core/internal/delivery/routing/front-page";
 import { describe, expect, it } from "vitest";
 import type { Question } from "../../cluster/agent-sessions/questions.ts";
-import { visitLeniently } from "../routing/visit.ts";
+import { visitService } from "../routing/visit.ts";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
 const database =
@@ -23,8 +23,6 @@ interface Outside {
   readonly clients?: Clients;
   /** Null: the entrance is too old for the question. */
   readonly frontPage?: number | "hangs" | null;
-  /** The statuses at the check's path, and at all others. */
-  readonly elsewhere?: readonly [declared: number, unknown: number];
   readonly scope?: ServingScope;
   readonly role?: "operator" | "viewer";
 }
@@ -44,24 +42,20 @@ async function decide({ world, clock }: Site, outside: Outside = {}) {
     const totals = { ...noTraffic, requests: sum("requests"), errors: sum("errors"), clients: counts, failedPaths };
     return [{ routing: "web", side: "web-r1", series: "a", ...totals }];
   };
-  const readPages = ({ path }: FrontPageQuestion) => {
-    const status = path === undefined ? frontPage : outside.elsewhere?.[path === "/healthz" ? 0 : 1];
-    return frontPage === null ? undefined : [{ route: "web.example.com/", status: status === "hangs" ? null : status }];
-  };
-  const ask = async ({ topic, body }: Question) => [
-    { name: "edge", body: topic === frontPageTopic ? readPages(body as FrontPageQuestion) : read() },
-  ];
+  const pages =
+    frontPage === null ? undefined : [{ route: "web.example.com/", status: frontPage === "hangs" ? null : frontPage }];
+  const ask = async ({ topic }: Question) => [{ name: "edge", body: topic === frontPageTopic ? pages : read() }];
   const ports = { world, ask, sleep: async () => steps++ };
   const ids = listInScope(world, scope);
   const visits = listToVisit(world, ids, clock.now()).map(
-    async (id) => [id, visitFor({ role }, await visitLeniently(ports, id))] as const,
+    async (id) => [id, visitFor({ role }, await visitService(ports, id))] as const,
   );
   const { state, outages } = decideServing(world, ids, new Map(await Promise.all(visits)), clock.now());
   return { verdict: [state, ...outages.map(({ name, why }) => `${name}: ${why}`)].join("; "), waits: steps - 1 };
 }
 
-async function shop(check = ""): Promise<Site> {
-  const site = await servingSite(database + serviceText(1, `uses = ["db"]\n${check}`));
+async function shop(): Promise<Site> {
+  const site = await servingSite(database + serviceText(1, 'uses = ["db"]'));
   site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
   return site;
 }
@@ -74,16 +68,6 @@ describe("an application whose instances are ready", () => {
   it("is down if nobody visits, and its front page fails", async () => {
     const { verdict } = await decide(await shop(), { frontPage: 500 });
     expect(verdict).toBe("down; shop/web: web.example.com/ answers with the status 500");
-  });
-
-  it.for([
-    { check: 'health = { path = "/healthz" }', elsewhere: [200, 404], state: "serves" },
-    { check: 'health = { path = "/healthz" }', elsewhere: [200, 500], state: "down" },
-    { check: 'health = { path = "/healthz" }', elsewhere: [500, 404], state: "down" },
-    { check: "", elsewhere: [200, 404], state: "down" },
-  ] as const)("with a failing front page, $check and $elsewhere elsewhere: $state", async ({ check, elsewhere, state }) => {
-    const { verdict } = await decide(await shop(check), { frontPage: 500, elsewhere });
-    expect(verdict.split(";")[0]).toBe(state);
   });
 
   it("is down if nobody is answered, and its front page hangs", async () => {

@@ -1,20 +1,12 @@
 /** Watches the visitors of a service for a moment. If none comes, an entrance asks for the front pages. */
 import * as Schema from "effect/Schema";
 import type { Visit } from "@aether/core/internal/delivery/application/serving";
-import { services } from "@aether/core/internal/delivery/application/state";
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import { addTraffic, noTraffic, withoutNegatives } from "@aether/core/internal/delivery/routing/counters";
-import {
-  frontPageMs,
-  frontPageTopic,
-  isFailing,
-  type FrontPage,
-  type FrontPageQuestion,
-} from "@aether/core/internal/delivery/routing/front-page";
+import { frontPageMs, frontPageTopic, type FrontPage } from "@aether/core/internal/delivery/routing/front-page";
 import { TrafficMeter } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { World } from "@aether/core/internal/kernel/world";
-import { isVisitorLike, listChecks } from "@aether/core/internal/workloads/spec/checks";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import { trafficReader } from "./read-traffic.ts";
 
@@ -32,36 +24,11 @@ const closeWatch = { forMs: 2_000, enoughRequests: 20 };
 /** A member that passes the question on keeps a fifth of this time. */
 const questionMs = 1.5 * frontPageMs;
 
-/** Below each route. No program has it. */
-const unknownPath = "aether-unknown-page";
-
 const arePages = Schema.is(Schema.Array(Schema.Struct({ route: Schema.String, status: Schema.NullOr(Schema.Number) })));
 
 export async function visitService(ports: VisitPorts, service: string): Promise<Visit> {
   const visitors = await watchVisitors(ports, service);
   return { visitors, frontPages: visitors.requests > 0 ? [] : await askForFrontPages(ports, service) };
-}
-
-/**
- * An API may have no front page, and answer `/` with an error. It is asked at the path that its file declares. That alone proves little,
- * because a check often passes while every other request fails. So an unknown path must be answered without an error too.
- */
-export async function visitLeniently(ports: VisitPorts, service: string): Promise<Visit> {
-  const visit = await visitService(ports, service);
-  const failed = visit.frontPages.filter(isFailing);
-  const declaredPath = findDeclaredPath(ports.world, service);
-  const hangs = failed.some(({ status }) => status === null);
-  if (failed.length === 0 || hangs || declaredPath === undefined) return visit;
-  const answers = await Promise.all([declaredPath, unknownPath].map((path) => askForFrontPages(ports, service, path)));
-  const isAnswering = answers.every((pages) => pages.length > 0 && !pages.some(isFailing));
-  return isAnswering ? { ...visit, frontPages: answers.flat() } : visit;
-}
-
-function findDeclaredPath(world: World, service: string): string | undefined {
-  const template = world.get(services, service)?.row.stable?.spec.template;
-  if (template === undefined) return undefined;
-  // The readiness check comes last, and is the one that tests dependencies.
-  return listChecks(template).findLast(([, check]) => isVisitorLike(template, check))?.[1].path;
 }
 
 export const visitFrontPages = async (ports: VisitPorts, service: string): Promise<Visit> => ({
@@ -91,12 +58,10 @@ async function watchVisitors({ world, ask, sleep }: VisitPorts, service: string)
 export async function askForFrontPages(
   { world, ask }: Pick<VisitPorts, "world" | "ask">,
   service: string,
-  path?: string,
 ): Promise<readonly FrontPage[]> {
-  const body: FrontPageQuestion = { service, ...(path !== undefined && { path }) };
   // The entrances are asked in turn, because one may be too old for the question.
   for (const entrance of liveEntrances(world)) {
-    const question = { names: [entrance], topic: frontPageTopic, body, withinMs: questionMs };
+    const question = { names: [entrance], topic: frontPageTopic, body: service, withinMs: questionMs };
     const [reply] = await ask(question).catch(() => []);
     if (arePages(reply?.body)) return reply.body;
   }

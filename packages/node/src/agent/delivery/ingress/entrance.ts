@@ -22,7 +22,6 @@ import { listFailedPaths } from "./failed-requests.ts";
 import { serviceOfPart, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
-import type { FrontPageQuestion } from "@aether/core/internal/delivery/routing/front-page";
 import type { NetworkEnvironment } from "./network-ports.ts";
 import { PreparedRoutings, readRoutings } from "./prepared-routings.ts";
 import type { PrivatePaths } from "./private-paths.ts";
@@ -121,7 +120,7 @@ export class Entrance implements Work {
     return probeReleases(this.#ports, probe, routings, await this.#ports.proxy.traffic([...parts, byClientMark]));
   }
 
-  readFrontPages = (question: FrontPageQuestion) => readFrontPages(this.#ports, question, this.#applied?.table.routings ?? {});
+  readFrontPages = (service: string) => readFrontPages(this.#ports, service, this.#applied?.table.routings ?? {});
 
   answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);
 

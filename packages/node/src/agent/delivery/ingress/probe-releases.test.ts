@@ -19,11 +19,7 @@ it.for([
     return () => clearTimeout(timer);
   };
   const repeatRequest = () => new Promise<number>((resolve) => void after(answerMs, () => resolve(200)));
-  const pages = readFrontPages(
-    { clock: { after }, repeatRequest } as unknown as EntrancePorts,
-    { service: "web" },
-    { web: routing },
-  );
+  const pages = readFrontPages({ clock: { after }, repeatRequest } as unknown as EntrancePorts, "web", { web: routing });
   await vi.advanceTimersByTimeAsync(frontPageMs);
   expect(await pages).toEqual([{ route: expect.stringContaining("shop.test"), status }]);
 });

@@ -2,9 +2,8 @@
  * Asks both releases for the same pages, and counts the answers. The requests go straight to the instances, with no header, query or body of
  * a visitor. So they show whether the candidate fails for everybody, or only for a client who provokes it.
  */
-import { posix } from "node:path";
 import { addTraffic, noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import { frontPageMs, type FrontPage, type FrontPageQuestion } from "@aether/core/internal/delivery/routing/front-page";
+import { frontPageMs, type FrontPage } from "@aether/core/internal/delivery/routing/front-page";
 import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
 import { latencyBucket } from "@aether/core/internal/delivery/routing/latency";
 import { isHttp, routeText } from "@aether/core/internal/delivery/routing/plan";
@@ -40,7 +39,7 @@ export async function probeReleases(
 /** Asks one instance of the release that has most visitors, once for each route. */
 export async function readFrontPages(
   ports: Ports,
-  { service, path }: FrontPageQuestion,
+  service: string,
   routings: ProxyTable["routings"],
 ): Promise<readonly FrontPage[]> {
   const statuses = new Map<string, number | null>();
@@ -48,9 +47,7 @@ export async function readFrontPages(
   const reads = parts.flatMap(([, routing]) => {
     const [side] = routing.sides.toSorted((a, b) => b.weight - a.weight);
     return routing.routes.filter(isHttp).map(async (route) => {
-      const page = frontPageOf(routing, route);
-      const url = path === undefined ? page.url : posix.resolve(page.url, path);
-      const [request] = listRequests({ ...page, url }, side?.name ?? "");
+      const [request] = listRequests(frontPageOf(routing, route), side?.name ?? "");
       if (request === undefined) return;
       statuses.set(routeText(route), null);
       statuses.set(routeText(route), await readStatus(ports, request));

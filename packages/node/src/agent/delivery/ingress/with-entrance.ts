@@ -1,5 +1,4 @@
 /** Adds the entrance to a node's work. The entrance's code is loaded only when the node becomes one. */
-import type { FrontPageQuestion } from "@aether/core/internal/delivery/routing/front-page";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
 import type { ReleaseProbe } from "@aether/core/internal/delivery/routing/release-probe";
@@ -61,8 +60,7 @@ export class WithEntrance implements Work {
 
   probe = async (probe: ReleaseProbe): Promise<unknown> => this.#entrance?.probe(probe) ?? null;
 
-  readFrontPages = async (question: unknown): Promise<unknown> =>
-    this.#entrance?.readFrontPages(question as FrontPageQuestion) ?? null;
+  readFrontPages = async (service: unknown): Promise<unknown> => this.#entrance?.readFrontPages(String(service)) ?? null;
 
   answersChallenge = (token: unknown): boolean => this.#entrance?.answersChallenge(String(token)) === true;
 
