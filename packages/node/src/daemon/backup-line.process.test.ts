@@ -1,5 +1,6 @@
 /** Many backups, and leaders that are killed in the middle of them: the line that was recorded goes on, and git finds nothing wrong with it. */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { BackupsAnswer, BackupTaken } from "@aether/core/internal/cluster/backup-job/shapes";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -41,6 +42,8 @@ describe("a line of backups", () => {
   /** Packs go a moment after the branch has moved, and git may be in the middle of one. */
   const isSound = (node: TestNode) =>
     eventually(`git finds ${node.name} sound`, 20_000, () => git(node, "fsck", "--strict", "--full") !== null);
+  const lacksCommit = (node: TestNode, commit: string): boolean =>
+    spawnSync("git", ["-C", join(node.dataDir, "backup.git"), "cat-file", "-e", commit]).status === 1;
   const packsOf = (node: TestNode): number => Number(/^packs: (\d+)$/m.exec(git(node, "count-objects", "-v"))?.[1]);
   const allHold = (head: string) =>
     eventually(`all hold ${head}`, 60_000, async () => {
@@ -93,4 +96,35 @@ describe("a line of backups", () => {
       expect(line.length).toBeLessThanOrEqual(keep + 2);
     }
   });
+
+  it("goes on at a member that has missed more backups than are kept, which sets its old ones aside", async () => {
+    const leader = await leaderOf(h, operator, 30_000);
+    const absent = h.nodes.find((node) => node !== leader) as TestNode;
+    const { commit: lastSeen } = await trigger();
+    await allHold(lastSeen);
+    await h.kill(absent, "SIGKILL");
+    // Only a merge of the packs drops the commits that would link the two histories.
+    await eventually("the leader has dropped what the absent member saw last", 120_000, async () => {
+      await set(Math.random());
+      await trigger();
+      return lacksCommit(leader, lastSeen) ? true : undefined;
+    });
+    const { commit: missed } = await trigger();
+    h.start(absent);
+    await allHold(missed);
+    await isSound(absent);
+    const aside = readdirSync(absent.dataDir).filter((name) => name.startsWith("backup.git.aside"));
+    expect(aside).toEqual(["backup.git.aside-behind-1"]);
+    expect(git(absent, "--git-dir=../backup.git.aside-behind-1", "rev-parse", "main").trim()).toBe(lastSeen);
+
+    await h.kill(leader, "SIGKILL");
+    await set(-2);
+    const { commit: next } = await trigger();
+    await eventually("the returned member holds the next backup", 60_000, async () =>
+      (await list(absent)).head === next ? true : undefined,
+    );
+    const line = (await list(absent)).backups.map(({ commit }) => commit);
+    expect(line).toContain(missed);
+    expect(line.length).toBeLessThanOrEqual(keep + 2);
+  }, 300_000);
 });
