@@ -19,5 +19,5 @@ export async function holdsSecret(path: string, bytes: number, readText: () => P
 
 export const ignoredSecretFault = (path: string, ignoreFilePath: string) => ({
   message: `git ignores ${path}, which holds a secret, and the cluster's viewers could read it`,
-  hint: `name it in ${ignoreFilePath}; if the workload needs it, store it with aether secret set`,
+  hint: `name it in ${ignoreFilePath}; if the workload needs it, store it: aether secret set NAME -`,
 });
