@@ -93,7 +93,8 @@ export const rentedSuites: readonly Suite[] = [
   },
   {
     name: "container-files",
-    about: "a container keeps its own files over crashes, restarts and reboots, under podman and Docker",
+    about:
+      "a container keeps its own files over crashes, restarts and reboots, and shows in the dashboard, under podman and Docker",
     image: "rented",
     process: ["packages/cli/src/journey/container-files.process.test.ts"],
     covers: ["packages/node/src/agent/workloads/runtime/container", "packages/node/src/agent/workloads/tasks"],

@@ -1,13 +1,17 @@
-/** What a container writes outside its volumes, under each real engine. */
+/** What a container writes outside its volumes, and what the dashboard shows of one, under each real engine. */
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { hasRegistry } from "@aether/node/internal/testing/image-registry";
-import { ProbeMachine } from "./testing/probe/machine.ts";
+import { chromiumPath, openBrowser } from "../delivery/deploy/testing/browser.ts";
+import { Tab } from "../monitoring/dashboard-page/testing/tab.ts";
+import { machineAddress, ProbeMachine } from "./testing/probe/machine.ts";
 import { formCluster } from "./testing/probe/under-aether.ts";
 import { eventually, forgetNetworkScript } from "./testing/rented/compose-cluster.ts";
 
 const obstacle = labObstacle() ?? (hasRegistry() ? null : "it needs docker-registry");
+const hasBrowser = chromiumPath !== undefined;
 const inTurn = { concurrent: false, timeout: 300_000 };
 
 /** Each start adds a line to a file of the container's own layer, and to one in the image's VOLUME. */
@@ -33,6 +37,23 @@ cpu = 0.1
 memory = "32MiB"
 ports = [{ name = "http", to = 8000 }]
 volumes = [{ name = "image-data", path = "/data", fill = "image" }]`;
+
+/** It counts its starts in its volume, and serves that count as soon as there is no file /data/hold. */
+const countingServer = `echo >>/data/starts; echo "start number $(busybox wc -l </data/starts)" | busybox tee /data/index.html
+trap 'exit 0' INT TERM; while [ -e /data/hold ]; do busybox sleep 1; done; busybox httpd -f -p 8000 -h /data & wait`;
+
+const diaryBlueprint = `name = "diary"
+[deployment]
+healthy_for = "3s"
+[[services]]
+name = "web"
+image = "docker.io/library/probe:latest"
+command = ["sh", "-c", ${JSON.stringify(countingServer)}]
+cpu = 0.1
+memory = "32MiB"
+ports = [{ name = "http", to = 8000 }]
+volumes = [{ name = "data", path = "/data", size = "16MiB" }]
+routes = [{ path = "/" }]`;
 
 describe.skipIf(obstacle !== null).concurrent.each(["podman", "docker"] as const)("a container under %s", (engine) => {
   let machine: ProbeMachine;
@@ -99,5 +120,38 @@ describe.skipIf(obstacle !== null).concurrent.each(["podman", "docker"] as const
     await eventually(async () => expect((await readVolume()).isEmpty).toBe(true), 120_000);
     await aether("exec idle -- busybox touch /data/first");
     await eventually(async () => expect((await readVolume()).isEmpty).toBeUndefined(), 30_000);
+  });
+
+  it.skipIf(!hasBrowser)("shows its log and its restart in the dashboard", inTurn, async ({ onTestFinished }) => {
+    const { lab, operator } = machine.rented;
+    await aether(`deploy ${machine.rented.writeFile("diary.toml", diaryBlueprint)} --wait`);
+    const forwarder = operator.begin(["dashboard", "--forward", "--print"]);
+    onTestFinished(() => void forwarder.process.kill("SIGKILL"));
+    await forwarder.sees("until Ctrl-C");
+    lab.wrap("chromium", [chromiumPath!]);
+    const browser = (await openBrowser(join(lab.bin, "chromium")))!;
+    onTestFinished(() => browser.close());
+    const tab = await Tab.open(browser, forwarder.stdout().trim());
+    await tab.sees("diary", tab.region("Applications"));
+
+    const details = await tab.another("#/workloads/web");
+    const log = details.page.getByRole("log");
+    await details.sees("container service");
+    await details.sees("library/probe", details.region("Definition"));
+    await details.sees("start number 1", log);
+
+    await aether("exec diary/web -- busybox touch /data/hold");
+    await tab.goTo("#/applications/diary");
+    await tab.button("Restart…").first().click();
+    await tab.confirm("Restart");
+    await details.sees("start number 2", log);
+    const act = tab.page.locator(".act").filter({ hasText: "Restart of web" });
+    await tab.sees("is under way", act);
+
+    await aether("exec diary/web -- busybox rm /data/hold");
+    await act.waitFor({ state: "detached" });
+    await tab.sees("serves", tab.page.locator(".heading > .status"));
+    expect(await lab.sh(`curl --silent --max-time 20 ${machineAddress}`)).toBe("start number 2\n");
+    expect([...tab.faults, ...details.faults]).toEqual([]);
   });
 });
