@@ -60,7 +60,8 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
   async function setPassword(value: string): Promise<void> {
     const file = join(admin.folder, "password");
     writeFileSync(file, value);
-    await admin.succeed("secret", "set", "password", `@${file}`);
+    // No instance restarts while the log is dated ahead, so the command would wait in vain.
+    await admin.succeed("secret", "set", "password", `@${file}`, "--detach");
   }
 
   beforeAll(async () => {

@@ -236,7 +236,9 @@ ${web(`expose: [80]
       [`volumes: [./${"a/".repeat(3_000)}a:/data]`]: "more than 4096 characters",
       "build: .": "a git source refuses",
     });
-    await leader.push("all", Object.fromEntries(cases.map(([keys], at) => [`apps/a${at}/compose.yaml`, web(keys)])));
+    // Beside `build`, an image that names its registry would be pulled.
+    const fileOf = (keys: string): string => (keys === "build: ." ? web(keys).replace("example.org/", "") : web(keys));
+    await leader.push("all", Object.fromEntries(cases.map(([keys], at) => [`apps/a${at}/compose.yaml`, fileOf(keys)])));
     expect(sourceIn(leader.world).row.blocked?.faults.map(({ message }) => message)).toEqual(
       cases.map(([, cause], at) => expect.stringMatching(`^apps/a${at}/compose.yaml:4:1: .*${cause}`)),
     );
