@@ -199,6 +199,19 @@ export function follow(
   };
 }
 
+/** For a log of work with many short steps, which is polled: a step that is over within two seconds of the last line gets none. */
+export function thinOut(inform: Follow["inform"]): Follow["inform"] {
+  let line = "";
+  let shownAtMs = -Infinity;
+  return (text) => {
+    if (text !== line && performance.now() - shownAtMs >= silentMsMax) {
+      line = text;
+      shownAtMs = performance.now();
+    }
+    inform(line);
+  };
+}
+
 /**
  * For the time of a wait. Once `isSilent` after two seconds, it shows the line and its changes. Whatever progress stands unchanged then
  * gets reminders. Returns what ends that.

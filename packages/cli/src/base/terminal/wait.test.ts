@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { follow, noteIfSlow, stepProgress } from "./progress.ts";
+import { follow, noteIfSlow, stepProgress, thinOut } from "./progress.ts";
 import { whileAsking } from "./questions.ts";
 import { commandShell, type Shell } from "./shell.ts";
 import { waitFor, type Waiting } from "./wait.ts";
@@ -86,4 +86,18 @@ it("a wait inside a step speaks in the step's line", async () => {
 
 it("a wait whose time is over gives the result that its probe has left for that", async () => {
   await printedBy(async () => expect(await waitSeconds(40)).toBe("late"));
+});
+
+it("a log gets no line for the short steps of a job, and one for a step that lasts", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let printed = "";
+  const progress = follow({ err: (text) => void (printed += text), errIsTerminal: false, columns: 80 });
+  const inform = thinOut(progress.inform);
+  for (const step of ["opening", "reading", "checking", "copying", "copying", "copying"]) {
+    inform(step);
+    vi.advanceTimersByTime(500);
+  }
+  progress.end();
+  expect(printed).toBe("opening\ncopying\n");
 });

@@ -11,7 +11,7 @@ import { allItems, listRoute } from "../../base/context/list-items.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { follow } from "../../base/terminal/progress.ts";
+import { follow, thinOut } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
 import { progressText } from "./text.ts";
@@ -119,7 +119,7 @@ async function withProgress<Result>(
     what: `job ${name} has ended`,
     withinMs: call.duration("timeout") ?? patienceMs,
     hint: `it goes on without you, unless: aether volume job cancel ${name}`,
-    inform: (text: string) => progress.inform(text),
+    inform: shell.errIsTerminal ? progress.inform : thinOut(progress.inform),
   };
   return poll(waiting).finally(() => progress.end());
 }

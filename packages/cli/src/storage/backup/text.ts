@@ -81,9 +81,10 @@ export function progressText(jobs: readonly JobShown[]): string {
     open.find(({ waiting }) => waiting !== null) ??
     open[0];
   if (slowest === undefined) return "";
+  const name = slowest.volumeName ?? slowest.volume;
   const activity = printable(activityText(slowest));
-  if (jobs.length === 1) return `${shownVolumeName(slowest)}: ${activity}`;
-  return `${jobs.length - open.length} of ${jobs.length} volumes are done; ${slowest.volumeName ?? slowest.volume}: ${activity}`;
+  if (jobs.length === 1) return `${name}: ${activity}`;
+  return `${jobs.length - open.length} of ${jobs.length} volumes are done; ${name}: ${activity}`;
 }
 
 const dueText = (at: number | null): string => (at === null ? "" : `; the next is due ${momentText(at)}`);
