@@ -39,8 +39,8 @@ beforeAll(async () => {
 }, slow.timeout);
 afterAll(() => admin.dispose());
 
-it("is healthy without signers, and says that it has none; then only an admin changes them", slow, async () => {
-  expect(await asAdmin("health")).toMatchObject({ ...done("healthy"), stderr: expect.stringContaining("there are no signers") });
+it("is healthy without signers; then only an admin changes them", slow, async () => {
+  expect(await asAdmin("health")).toMatchObject(done("healthy"));
   expect(await asAdmin(`cluster signer set ${at("allowed_signers")} --threshold 3`)).toMatchObject(
     done(/3 of these keys[^]*admins: admin/),
   );

@@ -2,7 +2,7 @@ import { buildReason } from "@aether/core/internal/monitoring/health/wording";
 import { expect, it } from "vitest";
 import { chooseNotes } from "./health.ts";
 
-const notes = ["there are no signers", "no receiver gets the alerts"];
+const notes = ["no drill has tested the backups", "no receiver gets the alerts"];
 const leftOut = ["2 notes are left out; to see them: aether health -o json"];
 const finding = { summary: "something is wrong", next: { when: "to see why", command: "aether why shop" } };
 

@@ -47,16 +47,15 @@ function runOn(bench: RulesBench, node: string, id: string, template: Partial<Te
   bench.world.apply([PlacementMade.of(`${id}.0.5f3a9c1e`, made)]);
 }
 
-it("a new cluster on hosts gets a note for each item, after its other notes, and its verdict stays the same", () => {
+it("a new cluster on hosts gets a note for each item, and its verdict stays the same", () => {
   const bench = clusterOnHosts();
   const { notes, ...verdict } = verdictOf(bench);
   expect(notes).toEqual([
-    expect.stringContaining("no signers"),
     "the cluster's backups are pushed to no bucket or git remote; see: docs/handbook/production.md#backups-of-the-cluster",
     "no drill has tested the cluster's backups; see: docs/handbook/production.md#the-drill",
     "no receiver gets the alerts; see: docs/handbook/production.md#alerts",
   ]);
-  expect(evaluateHealth(bench.world, 1)).toEqual({ ...verdict, status: "healthy", notes: notes?.slice(0, 1) });
+  expect(evaluateHealth(bench.world, 1)).toEqual({ ...verdict, status: "healthy" });
 });
 
 it("a cluster that has gone through the checklist gets none, and neither does a local one", () => {

@@ -71,13 +71,13 @@ it("names the outdated agents, and stays healthy", () => {
   bench.report("old", { version: "0.5.0", level: 5 });
   expect(evaluateHealth(bench.world, 1)).toMatchObject({
     status: "healthy",
-    notes: [expect.stringContaining("no signers"), expect.stringMatching(/outdated agents.*: old; run: aether cluster upgrade$/)],
+    notes: [expect.stringMatching(/outdated agents.*: old; run: aether cluster upgrade$/)],
   });
 });
 
 it("notes a drained node, and stays healthy", () => {
   const bench = new AlertBench();
-  expect(verdict(bench).notes?.join()).not.toContain("drained");
+  expect(verdict(bench).notes).toBeUndefined();
   bench.apply(NodeDrainStarted.of("n2", { reason: "" }), NodeDrained.of("n2", {}));
   expect(verdict(bench).status).toBe("healthy");
   expect(verdict(bench).notes).toContainEqual(expect.stringMatching(/^drained nodes take no instances: n2;/));

@@ -107,9 +107,8 @@ export function countAlerts(firing: readonly AlertShown[]): Verdict["alerts"] {
 }
 
 function signingNotes(world: World): readonly string[] {
-  if (signerPolicyOf(world) !== null)
-    return findOpenings(world).map((opening) => `every operator can reach the cluster secret: ${opening}`);
-  return ["there are no signers, so releases and systems run unsigned; see: aether cluster signer set --help"];
+  if (signerPolicyOf(world) === null) return [];
+  return findOpenings(world).map((opening) => `every operator can reach the cluster secret: ${opening}`);
 }
 
 function outdatedAgentNotes(world: World): readonly string[] {
