@@ -52,9 +52,10 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
   const peers = workload?.row.spec.template.peers === undefined ? [] : before.by(placements, "workload", workload.id);
   if (peers.some((peer) => isReady(silent, peer))) return undefined;
   const { backups, repository } = showCatalog(before, volume.id);
+  const log = showLog(before, volume.id, now);
   const { name, source } = planRecovery(showVolume(before, volume, now), {
     backups,
-    log: showLog(before, volume.id, now),
+    log,
     answeringNodes: viewersOf(volume.row).filter((node) => isResponding(silent, node)),
     hasReadyPeers: false,
   });
@@ -79,7 +80,8 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
       const improvement = adviseFailover(application);
       const doubt = repository?.startsWith("/") === true ? `, if other nodes have the same folder ${repository}` : "";
       if (source.replay !== undefined) {
-        const cause = `the database in ${name} comes back from its last backup and its log${doubt}`;
+        const origin = log?.window.length === 0 ? "its last backup, until its log is copied" : "its last backup and its log";
+        const cause = `the database in ${name} comes back from ${origin}${doubt}`;
         return { application, since: source.at, cause, improvement, isReplayed: true };
       }
       const cause = `volume ${name} comes back from its last backup${doubt}; ${describeSchedule(before, volume.id, source.at)}`;

@@ -416,6 +416,13 @@ describe("the recovery of a database", () => {
     );
   });
 
+  it("is not rehearsed with a log that has not been copied yet", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.reportLog([]);
+    const rehearsed = JSON.stringify(await rehearseOn(shop, [shop.nodeOf(data)]));
+    expect(rehearsed).toContain("comes back from its last backup, until its log is copied");
+  });
+
   it("claims only the copied part of a log that is behind", async () => {
     const shop = await DatabaseShop.open();
     const until = await shop.mark();
