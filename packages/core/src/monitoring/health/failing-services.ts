@@ -97,13 +97,20 @@ function findFailing(world: World, id: string, traffic: RecentTraffic, reader: I
 }
 
 /** The visit that the counted requests stand for, if enough of them have failed. It costs the service no request. */
-export function recallVisit(world: World, id: string, { now, countsOf }: RecentTraffic, reader: Identity): Visit | undefined {
+export function recallVisit(
+  world: World,
+  id: string,
+  { now, countsOf }: Omit<RecentTraffic, "version">,
+  reader: Identity,
+): Visit | undefined {
   const recent = countsOf(id).filter(({ since }) => now - since <= rememberedMs);
   if (recent.length === 0 || listToVisit(world, [id], now).length === 0) return undefined;
-  const settledAt = findLastChange(world, id) + settleMs;
-  const visitors = recent
-    .filter(({ since }) => since >= settledAt)
-    .reduce((sum, count) => addTraffic(sum, count.traffic), noTraffic);
+  const sumFrom = (start: number): Traffic =>
+    recent.filter(({ since }) => since >= start).reduce((sum, count) => addTraffic(sum, count.traffic), noTraffic);
+  const changedAt = findLastChange(world, id);
+  const sinceChange = sumFrom(changedAt);
+  // The first errors after a change are excused only by a request that has succeeded.
+  const visitors = sinceChange.errors === sinceChange.requests ? sinceChange : sumFrom(changedAt + settleMs);
   return visitors.errors < errorsMin ? undefined : visitFor(reader, { visitors, frontPages: [] });
 }
 

@@ -9,6 +9,7 @@ import type { LastLinesShown } from "../../workloads/placement/failure.ts";
 import type { Conditions } from "../alert-rule/rules.ts";
 import type { TrafficSeries } from "../telemetry/routes.ts";
 import type { History, Logged } from "./history.ts";
+import type { RecentTraffic } from "../health/failing-services.ts";
 import type { Link } from "./shapes.ts";
 
 export interface Inquiry {
@@ -23,6 +24,8 @@ export interface Inquiry {
     service: string,
     lastMs: number,
   ) => (Pick<TrafficSeries, "times" | "requests" | "errors"> & Partial<TrafficSeries>) | undefined;
+  /** The newest requests, which the series has only after its next steps. An alert comes late enough without them. */
+  readonly countsOf?: RecentTraffic["countsOf"] | undefined;
   /** Why this service or workload fails. Undefined if it does not, or if the question came from its own rules. */
   readonly explainWork: (id: string) => Explanation | undefined;
 }

@@ -124,7 +124,9 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   );
   const keys = before == null ? [] : changedReleaseKeys(before, row.release, inquiry.caller);
   const title = `release ${row.release.number} of ${name}`;
-  const changed = keys.length === 0 ? `${title} ${describeProgress(row.state)}` : `${title} changed ${formatKeys(keys)}`;
+  const restored = before == null ? undefined : findRestoredRelease(inquiry, { id, row }, before.number);
+  const back = restored === undefined ? "" : ` back, as in release ${restored}`;
+  const changed = keys.length === 0 ? `${title} ${describeProgress(row.state)}` : `${title} changed ${formatKeys(keys)}${back}`;
   const origin = request ?? { at: row.requestedAt, actor: { name: row.by } };
   const last = link(`deployment/${id}`, changed, origin);
   const hasNothingToUndo = before == null || isTakenBack(row.state);
@@ -135,6 +137,14 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
     isFirst: before == null,
     explanation: { next, ...change(inquiry, last, origin, undo) },
   };
+}
+
+/** A rollback is a release with the content of the one before the last. */
+function findRestoredRelease({ world }: Inquiry, { id, row }: Deployment, last: number): number | undefined {
+  const read = (number: number) => world.get(deployments, deploymentId(serviceOf(id), number))?.row;
+  const number = read(last)?.from;
+  if (number == null) return undefined;
+  return isSameJson(read(number)?.release, { ...row.release, number }) ? number : undefined;
 }
 
 /** With only a service's name, `aether app rollback` and `aether deploy rollback` mean its newest deployment. */

@@ -1,6 +1,7 @@
 /** What the entrances' counts show of a service whose instances are ready: errors, or requests that have begun to hang, be refused or be slow. */
 import type { Side } from "../../delivery/application/sides.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
+import { recallVisit } from "../health/failing-services.ts";
 import { because, countsMs, link, notBefore, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { circumstantial } from "./evidence.ts";
 import {
@@ -33,9 +34,11 @@ interface Symptom {
 
 const percentOf = (count: number, { requests }: Step): string => `${Math.round((100 * count) / requests)} %`;
 
+const showsErrors = ({ errors, requests }: Step): boolean => errors > 0 && errors >= 0.1 * requests;
+
 const symptoms: readonly Symptom[] = [
   {
-    shows: ({ errors, requests }) => errors > 0 && errors >= 0.1 * requests,
+    shows: showsErrors,
     text: (step) => `answers ${percentOf(step.errors, step)} of its requests with an error`,
     mustBeNew: false,
   },
@@ -65,11 +68,12 @@ export function explainRequests(
   around: readonly Explanation[],
   inquiry: Inquiry,
 ): Explanation | undefined {
-  const steps = readSteps(service, inquiry);
+  const recalled = recallStep(service, inquiry);
+  const steps = [...readSteps(service, inquiry), ...(recalled === undefined ? [] : [recalled])];
   const newest = steps.at(-1);
-  if (newest === undefined || inquiry.now - newest.at > rememberedMs) return undefined;
-  // Errors from before the newest instance became ready are those of an outage that has ended.
-  if (side.ready.length === 0 || side.ready.some(({ at }) => at > newest.at - stepMs)) return undefined;
+  if (newest === undefined || inquiry.now - newest.at > rememberedMs || side.ready.length === 0) return undefined;
+  // Errors from before the newest instance became ready are those of an outage that has ended. A recalled step has none of them.
+  if (recalled === undefined && side.ready.some(({ at }) => at > newest.at - stepMs)) return undefined;
   const fastestMs = Math.min(...steps.flatMap(({ medianMs }) => medianMs ?? []));
   const symptom = symptoms.find(({ shows }) => shows(newest, fastestMs));
   if (symptom === undefined) return undefined;
@@ -77,10 +81,10 @@ export function explainRequests(
   const lastGood = steps.findLastIndex((step) => step.requests > 0 && !symptom.shows(step, fastestMs));
   if (symptom.mustBeNew && lastGood < 0) return undefined;
 
-  const first = steps[lastGood + 1] ?? newest;
+  const first = steps.slice(lastGood + 1).reduce((earliest, step) => (step.at < earliest.at ? step : earliest), newest);
   const onset = { at: first.at + stepMs, workedUntil: steps[lastGood]?.at ?? 0 };
   const name = fullNameOf(inquiry.world, service);
-  const isFresh = inquiry.now - newest.at <= freshMs;
+  const isFresh = steps.some(({ at }) => inquiry.now - at <= freshMs);
   const effect = link(
     `app-service/${service}`,
     `${name} ${symptom.text(newest)}${isFresh ? "" : ", as of its last visitor"}`,
@@ -95,6 +99,17 @@ export function explainRequests(
   const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
   if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
   return because(notBefore(effect, cause), withOutsideRival(cause, template), gravity);
+}
+
+/** The failed requests by which `aether health` goes, as one step that begins with the oldest of them. */
+function recallStep(service: string, { world, caller, now, countsOf }: Inquiry): Step | undefined {
+  const visit = countsOf && recallVisit(world, service, { now, countsOf }, caller);
+  const oldest = countsOf?.(service).findLast(({ since, traffic }) => traffic.errors > 0 && now - since <= rememberedMs);
+  if (visit === undefined || oldest === undefined) return undefined;
+  const { requests, errors } = visit.visitors;
+  const step = { at: oldest.since, requests, errors, clientErrors: 0, hung: 0, medianMs: null };
+  // It has no other figures, so it must not hide a step that shows another symptom.
+  return showsErrors(step) ? step : undefined;
 }
 
 function readSteps(service: string, { trafficOf }: Inquiry): readonly Step[] {

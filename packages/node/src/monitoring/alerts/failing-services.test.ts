@@ -1,4 +1,5 @@
 /** What `aether health` says of a service that does not serve, while no alert does. */
+import { routings } from "@aether/core/internal/delivery/routing/state";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
@@ -67,6 +68,15 @@ describe("failing requests", () => {
       await site.pass(70_000);
       expect(askHealth(site, onlyVisitor, { since }).status).toBe("healthy");
     }
+  });
+
+  it("count from the first seconds after a change only while no request has succeeded", async () => {
+    const site = await serving();
+    await site.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
+    await site.order("SetRoutingMaintenance", "web", { maintenance: null });
+    const since = site.world.get(routings, "web")?.at ?? 0;
+    expect(askHealth(site, onlyVisitor, { since }).status).toBe("warning");
+    expect(askHealth(site, client(0, 7, { errors: 6 }), { since }).status).toBe("healthy");
   });
 
   it("are forgotten after five minutes", async () => {

@@ -13,7 +13,7 @@ import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 
 interface WhyParts extends WorldParts {
   readonly past: Past;
-  readonly telemetry: Pick<TelemetryService, "ownTraffic">;
+  readonly telemetry: Pick<TelemetryService, "ownTraffic" | "readRecentTraffic">;
 }
 
 /** Each request holds some megabytes of the log while it runs. Tenants have as many again, so they cannot keep operators out. */
@@ -47,7 +47,8 @@ export function whyHandlers(): Handler<WhyParts>[] {
       inTurn(parts, caller, query.consistency === "stale", async () => {
         const { answerWhy } = await import("./answer-why.ts");
         const trafficOf = (service: string, lastMs: number) => parts.telemetry.ownTraffic(service, lastMs);
-        return answerWhy(parts.store, { thing: query.thing, caller, now: parts.clock(), trafficOf });
+        const { countsOf } = await parts.telemetry.readRecentTraffic();
+        return answerWhy(parts.store, { thing: query.thing, caller, now: parts.clock(), trafficOf, countsOf });
       }),
     ),
     handle(whyRoutes.routes.changes, (parts, { query, caller, res }) =>

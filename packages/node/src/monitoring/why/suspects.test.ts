@@ -1,4 +1,5 @@
 /** The general rule of `aether why`: changes around a failure, its findings, and the cause that an alert keeps. */
+import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { AlertRaised } from "@aether/core/internal/monitoring/alert/events";
@@ -53,6 +54,28 @@ function raise(site: WhySite, id: string, noun: string): void {
     }),
   ]);
 }
+
+it("names failed requests that the series does not have yet, from the time at which they were counted", async () => {
+  const site = await serving();
+  site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+  await site.pass();
+  const since = site.clock.now();
+  expect(await site.ask("web")).toMatchObject({ cause: "none" });
+  site.countsOf = (service) => (service === "web" ? [{ since, traffic: { ...noTraffic, requests: 4, errors: 4 } }] : []);
+  const [symptom] = (await site.ask("web")).chain;
+  expect(symptom).toMatchObject({ text: "shop/web answers 100 % of its requests with an error", at: since });
+});
+
+it("tells a release that takes a change back from that change", async () => {
+  const site = await serving();
+  for (const text of [shop(2), shop()]) {
+    await site.deploy(text);
+    await site.pass(120_000);
+  }
+  const answer = JSON.stringify(await site.ask("shop"));
+  expect(answer).toMatch(/release 3 of shop\/db changed [\w.]+ back, as in release 1/);
+  expect(answer).not.toMatch(/release 2 of shop\/db changed [\w.]+ back/);
+});
 
 describe("a healthy service that has changed", () => {
   it("is the likely cause of a crash two steps away, but not of one that began before", async () => {

@@ -33,6 +33,7 @@ export class WhySite extends Site {
   /** How many pages of the log have been read. */
   pages = 0;
   trafficOf: Question["trafficOf"] = () => undefined;
+  countsOf: Question["countsOf"];
   /** What the nodes report of these workloads from now on. */
   readonly failing = new Map<string, Partial<PlacementReport>>();
 
@@ -88,7 +89,8 @@ export class WhySite extends Site {
 
   /** Throws the refusal's reason and message. */
   async ask(thing: string, caller: Identity = operator): Promise<Why> {
-    const answer = await answerWhy(this.source, { thing, caller, now: this.clock.now(), trafficOf: this.trafficOf });
+    const { trafficOf, countsOf } = this;
+    const answer = await answerWhy(this.source, { thing, caller, now: this.clock.now(), trafficOf, countsOf });
     if ("rejected" in answer) throw new Error(`${answer.reason}: ${answer.message}`);
     return answer;
   }
