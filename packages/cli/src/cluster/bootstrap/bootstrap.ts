@@ -231,6 +231,6 @@ const readyText = (ready: ReadyCluster, isRestored: boolean): string =>
 function nextText(runsWorkloads: boolean | undefined): string {
   if (runsWorkloads === undefined) return "next: aether cluster status · aether app list · aether dashboard";
   return runsWorkloads
-    ? "next: aether init · aether deploy · aether dashboard"
+    ? "next: aether deploy · aether dashboard; for an example to deploy: aether init"
     : "its members run no workloads; next: aether cluster scale --agents 1 · aether cluster status";
 }

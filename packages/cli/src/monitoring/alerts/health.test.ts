@@ -3,13 +3,12 @@ import { expect, it } from "vitest";
 import { chooseNotes } from "./health.ts";
 
 const notes = ["no drill has tested the backups", "no receiver gets the alerts"];
-const leftOut = ["2 notes are left out; to see them: aether health -o json"];
 const finding = { summary: "something is wrong", next: { when: "to see why", command: "aether why shop" } };
 
 it.each([
-  ["quorum-margin", "critical", leftOut],
-  ["service-down", "warning", leftOut],
-  ["route-failing", "warning", leftOut],
+  ["quorum-margin", "critical", []],
+  ["service-down", "warning", []],
+  ["route-failing", "warning", []],
   ["disk", "warning", notes],
 ] as const)("routine notes give way to an outage only: %s, %s", (rule, severity, shown) => {
   expect(chooseNotes({ reasons: [buildReason(rule, severity, finding)], notes })).toEqual(shown);

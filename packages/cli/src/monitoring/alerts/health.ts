@@ -56,7 +56,7 @@ export const run: Run = async (call, shell) => {
 /** In an outage, routine notes would bury what matters. */
 export function chooseNotes({ reasons, notes = [] }: Pick<Verdict, "reasons" | "notes">): readonly string[] {
   const isOutage = reasons.some(({ severity, rule }) => severity === "critical" || outageRules.has(rule));
-  return isOutage && notes.length > 1 ? [`${notes.length} notes are left out; to see them: aether health -o json`] : notes;
+  return isOutage && notes.length > 1 ? [] : notes;
 }
 
 function chooseExit(call: Invocation, verdict: Verdict): number {

@@ -68,7 +68,9 @@ export function activityText({ state, cancelling, waiting, progress, node, outco
   if (progress === null) return state;
   const { step, doneBytes = 0, totalBytes = 0 } = progress;
   const total = totalBytes > 0 ? ` of ${bytesText(totalBytes)}` : "";
-  return `${step} on ${node}${doneBytes > 0 ? `: ${bytesText(doneBytes)}${total}` : ""}`;
+  // A program's first bytes are its own files and messages, and would read as the size of the data.
+  const isCounted = doneBytes > (totalBytes > 0 ? 0 : 2 ** 20);
+  return `${step} on ${node}${isCounted ? `: ${bytesText(doneBytes)}${total}` : ""}`;
 }
 
 /** Of several jobs, it names the one that the others wait for. */

@@ -26,7 +26,9 @@ it("draws no gap after a log that is being copied", () => {
 
 it("shows a database's window before its application has a backup", () => {
   const lines = formatWindowAlone([{ from: hour(0), until: hour(1) }], "shop", hour(1))?.split("\n");
-  expect(lines?.[0]).toBe("only the database of shop has a backup; for all volumes: aether app backup create shop");
+  expect(lines?.[0]).toBe(
+    "so far shop has its database's automatic backup; for one of the whole application: aether app backup create shop",
+  );
   expect(lines?.at(-1)).toBe("to return to a second: aether app restore shop --at TIME");
   expect(formatWindowAlone([], "shop", hour(1))).toBeUndefined();
 });

@@ -41,6 +41,6 @@ function drawGaps(gaps: RestorableWindow, start: number, end: number): string {
 /** For an application without a backup, because a database gets its first one alone. Undefined if no second can be restored. */
 export function formatWindowAlone(window: RestorableWindow | undefined, name: string, now: number): string | undefined {
   if (window === undefined || window.length === 0) return undefined;
-  const title = `only the database of ${name} has a backup; for all volumes: aether app backup create ${name}`;
+  const title = `so far ${name} has its database's automatic backup; for one of the whole application: aether app backup create ${name}`;
   return `${title}\n\n${formatWindow(window, `aether app restore ${name}`, now)}`;
 }

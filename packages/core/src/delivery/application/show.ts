@@ -212,7 +212,7 @@ function showProving(world: World, service: Service, { deployment, candidate, sp
   const serves = split === whole && hasAllTraffic(world, service, candidate) && isConfirmed(world, service.id);
   if (!serves) return { reason: proving };
   const [address] = routeAddresses(world, candidate.release.routes);
-  return { split, reason: address === undefined ? proving : `${proving}; it serves at ${address}` };
+  return { split, reason: address === undefined ? proving : `${proving}; all visitors already get it at ${address}` };
 }
 
 function showSide(side: Side, { candidate, running, split }: Sides): SideShown {

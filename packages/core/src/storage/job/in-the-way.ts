@@ -7,11 +7,11 @@ import type { VolumeJob } from "./state.ts";
 export function describeJobInTheWay(world: World, { id, row }: VolumeJob): string {
   const purpose = findPurpose(row);
   if (purpose === undefined) return `the ${row.task.kind} ${isStandalone(row.volume) ? id : nameOfVolume(world, id)} comes first`;
-  return `a volume takes one job at a time, and ${nameOfVolume(world, row.volume)} gets an automatic backup ${purpose}`;
+  return `an automatic backup of ${nameOfVolume(world, row.volume)} comes first, ${purpose}`;
 }
 
 function findPurpose({ task, dueAt }: VolumeJob["row"]): string | undefined {
-  if ("forLog" in task) return "from which on its database can return to any second";
-  if ("afterRestore" in task) return "of its restored data";
-  return task.kind === "backup" && dueAt !== null ? "by its schedule" : undefined;
+  if ("forLog" in task) return "so that its database can return to any second";
+  if ("afterRestore" in task) return "because it was restored";
+  return task.kind === "backup" && dueAt !== null ? "because its schedule is due" : undefined;
 }

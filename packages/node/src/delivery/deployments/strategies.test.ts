@@ -17,7 +17,7 @@ describe("a first release", () => {
     expect(site.deployment("web.1").reason).toBe(proving);
     site.isLate = false;
     await site.pass(500);
-    expect(site.deployment("web.1").reason).toBe(`${proving}; it serves at http://web.example.com/`);
+    expect(site.deployment("web.1").reason).toBe(`${proving}; all visitors already get it at http://web.example.com/`);
   });
 
   it("serves once its instances are ready, and completes when they have proven healthy, whatever the strategy", async () => {

@@ -261,7 +261,7 @@ describe("a base backup", () => {
     const cluster = await Cluster.open();
     await cluster.needBase("new");
     expect(showJob(cluster.world, await cluster.request(id, { kind: "backup" })).waiting).toBe(
-      "a volume takes one job at a time, and shop/shop.0.data gets an automatic backup from which on its database can return to any second",
+      "an automatic backup of shop/shop.0.data comes first, so that its database can return to any second",
     );
   });
 
