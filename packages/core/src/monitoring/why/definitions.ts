@@ -140,7 +140,7 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
 }
 
 /** A rollback is a release with the content of the one before the last. */
-function findRestoredRelease({ world }: Inquiry, { id, row }: Deployment, last: number): number | undefined {
+function findRestoredRelease({ world }: Inquiry, { id, row }: Pick<Deployment, "id" | "row">, last: number): number | undefined {
   const read = (number: number) => world.get(deployments, deploymentId(serviceOf(id), number))?.row;
   const number = read(last)?.from;
   if (number == null) return undefined;
