@@ -26,6 +26,7 @@ import type { ConsensusPort, EventStore } from "@aether/store/internal/types";
 import { actor, alone, entriesAfter, openLoneStore, valueOf } from "./lone-store.ts";
 
 const { values } = parseArgs({
+  allowPositionals: true,
   options: { events: { type: "string", default: "1000000" }, rounds: { type: "string", default: "5" } },
 });
 const events = Number(values.events);

@@ -22,6 +22,7 @@ interface Cost {
 }
 
 const { values } = parseArgs({
+  allowPositionals: true,
   options: {
     mib: { type: "string", default: "500" },
     files: { type: "string", default: "50000" },
