@@ -71,6 +71,16 @@ describe("recent failures", () => {
     expect(last(1).errors).toEqual([1]);
   });
 
+  it("are read at once for only 25 of many services, and first for one that has just failed", async () => {
+    const { world, round, history, answer, asked } = shop();
+    world.apply(Array.from({ length: 99 }, (_, at) => RoutingSet.of(`s${at}`, { revision: 1, routing: canary })));
+    for (const errors of [0, 1]) await round(reading("a", errors, errors, "s98"));
+    answer(reading("a", 5, 5, "s98"));
+    await history.catchUp(t0 + 22_000);
+    expect(asked.at(-1)).toBe(25);
+    expect(history.countsOf("s98")[0]).toMatchObject({ traffic: { errors: 4 } });
+  });
+
   it("are not ended by a success between two errors, and a busy service is judged by its last moments", async () => {
     const { round, history, answer } = shop();
     await round(reading("a", 0));

@@ -20,6 +20,8 @@ import { RecentFailures } from "./recent-failures.ts";
 
 /** With the most routings that a cluster can have, each is read in every fourth round. */
 const routingsPerRound = 250;
+/** One question to the entrances holds so many. `aether health` waits for it, so the others wait for their round. */
+const routingsBetweenRounds = 25;
 /** For so long after an error or a change of its routes, a service is also read between the rounds. */
 const unsettledMs = 15_000;
 /** Readers share a reading that is younger. */
@@ -104,30 +106,31 @@ export class TrafficHistory {
     for (const listener of this.#listeners) listener(round, at);
   }
 
-  /** For a person who asks now. In a cluster with more routings than a round reads, the others wait for their round. */
+  /** For a person who asks now. */
   catchUp(at: number): Promise<void> {
-    if (at - this.#catchingUp.at >= sharedMs) this.#catchingUp = { at, done: this.#readFailures(at, () => true) };
+    if (at - this.#catchingUp.at >= sharedMs) this.#catchingUp = { at, done: this.#readFailures(at, Infinity) };
     return this.#catchingUp.done;
   }
 
   /** Errors count only from a reading after the last change. So such a reading must not wait for the next round. */
   readUnsettled(at: number): Promise<void> {
-    return this.#readFailures(at, (changedAt, { failures }) => at - Math.max(changedAt, failures.failedAt) < unsettledMs);
+    return this.#readFailures(at, unsettledMs);
   }
 
-  async #readFailures(at: number, isWanted: (changedAt: number, kept: Kept) => boolean): Promise<void> {
-    const wanted = new Map<string, Kept>();
-    for (const routing of this.#world.all(routings)) {
-      const kept = this.#keep(routing.id);
-      if (kept !== undefined && wanted.size < routingsPerRound && isWanted(routing.at, kept)) wanted.set(routing.id, kept);
-    }
-    if (wanted.size === 0) return;
-    const readings = await this.#read([...wanted.keys()]);
+  /** Reads the routings that have changed or failed last, and at most `withinMs` ago. */
+  async #readFailures(at: number, withinMs: number): Promise<void> {
+    const candidates = Array.from(this.#world.all(routings)).flatMap(({ id, at: changedAt }) => {
+      const failures = this.#keep(id)?.failures;
+      return failures === undefined ? [] : { id, failures, ageMs: at - Math.max(changedAt, failures.failedAt) };
+    });
+    const wanted = candidates
+      .filter(({ ageMs }) => ageMs < withinMs)
+      .toSorted((a, b) => a.ageMs - b.ageMs)
+      .slice(0, routingsBetweenRounds);
+    if (wanted.length === 0) return;
+    const readings = await this.#read(wanted.map(({ id }) => id));
     if (readings.length === 0) return;
-    for (const { failures } of wanted.values()) {
-      if (readTurns.due) await readTurns.next();
-      failures.take(readings, at);
-    }
+    for (const { failures } of wanted) failures.take(readings, at);
     this.version++;
   }
 
