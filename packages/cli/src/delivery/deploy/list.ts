@@ -36,5 +36,8 @@ const columns = (rows: readonly DeploymentSummary[], paint: Paint): readonly Col
   { title: "SHARE", cell: ({ split }) => percent(split), right: true, wide: true },
   { title: "REQUESTED", cell: ({ requestedAt }) => momentText(requestedAt), spare: 2 },
   { title: "BY", cell: ({ by }) => by, spare: 3 },
-  { title: "REASON", cell: ({ reason }) => printable(reason), long: "cut", narrowsFirst: true },
+  { title: "REASON", cell: formatReason, long: "cut", narrowsFirst: true },
 ];
+
+const formatReason = ({ reason, returnsTo }: DeploymentSummary): string =>
+  reason === "" && returnsTo !== undefined ? `back to release ${returnsTo}` : printable(reason);

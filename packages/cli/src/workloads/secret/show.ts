@@ -17,13 +17,13 @@ const columns: readonly Column<SecretListed>[] = [
   { title: "REVISION", cell: ({ revision }) => String(revision), right: true, wide: true },
   { title: "CHANGED (UTC)", cell: ({ changedAt }) => momentText(changedAt) },
   { title: "BY", cell: ({ changedBy }) => changedBy, wide: true },
-  {
-    title: "USED BY",
-    cell: ({ usedBy, userNames }) =>
-      usedBy.map((user) => (userNames?.[user] ?? user).replace(/^workload /, "")).join(", ") || "-",
-    long: "cut",
-  },
+  { title: "USED BY", cell: formatUsers, long: "cut" },
 ];
+
+function formatUsers({ usedBy, userNames, project }: SecretListed): string {
+  if (usedBy.length === 0) return project === undefined ? "-" : `the Compose project ${project}`;
+  return usedBy.map((user) => (userNames?.[user] ?? user).replace(/^workload /, "")).join(", ");
+}
 
 const historyColumns: readonly Column<{
   readonly revision: number;

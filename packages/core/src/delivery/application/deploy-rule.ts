@@ -429,7 +429,9 @@ function showChange(world: World, command: Deploy, change: Change): DeployPlan["
     fullName: joinFullName(command.id, declared.shortName ?? declared.name),
     action,
     deployment: action === "release" || action === "under-way" ? deploymentOf(change) : null,
-    changes: row?.stable ? [...changedFields(row.stable, release), ...listChangedValues(command, release.spec)] : [],
+    changes: row?.stable
+      ? [...new Set([...changedFields(row.stable, release), ...listChangedValues(command, release.spec)])]
+      : [],
     total: countWanted(world, declared.name, release.spec, sizeOf(change).total),
     totalBefore: row === undefined ? null : countWanted(world, declared.name, row.stable?.spec, stableSizing(row).total),
     rollout,
@@ -437,8 +439,11 @@ function showChange(world: World, command: Deploy, change: Change): DeployPlan["
 }
 
 function changedFields(from: ServiceRelease, to: ServiceRelease): readonly string[] {
-  const before = flattenRelease(from);
-  const after = flattenRelease(to);
+  const variables = changedKeys(from.spec.template.environment, to.spec.template.environment);
+  return [...changedKeys(flattenRelease(from), flattenRelease(to)), ...variables];
+}
+
+function changedKeys(before: Readonly<Record<string, unknown>>, after: Readonly<Record<string, unknown>>): readonly string[] {
   return Object.keys({ ...before, ...after }).filter((key) => !isSameJson(before[key] ?? null, after[key] ?? null));
 }
 

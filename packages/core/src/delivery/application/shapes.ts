@@ -52,7 +52,7 @@ export const DeployPlan = Schema.Struct({
       /** `amend`: without new instances. `under-way`: this release is being deployed already. */
       action: Schema.Literals(["release", "amend", "under-way", "none"]),
       deployment: maybe(Text),
-      /** Fields in which it differs from the stable release. */
+      /** Fields in which it differs from the stable release, and then the names of its changed variables. */
       changes: Texts,
       total: Count,
       /** Null for a new service. */
@@ -93,6 +93,8 @@ export const DeploymentSummary = named(
     /** The number of the stable release that it started from. Null for a first release, and while it is queued. */
     from: maybe(Count),
     cause: Cause,
+    /** Of a rollback: the number of the release that it brings back, while that is known. */
+    returnsTo: Schema.optionalKey(Count),
     strategy: Strategy,
     state: Schema.Literals(states),
     waitsFor: maybe(Schema.Literals(waitReasons)),

@@ -1,4 +1,5 @@
 /** Builds the API's answers about services and deployments from their rows. */
+import { findRestoredRelease } from "../deployment/restored-release.ts";
 import { findingsField } from "../../cluster/findings/findings-field.ts";
 import { lifetimeOf } from "../copies/state.ts";
 import { deploymentsOf, isSuspended, isWithheld, mayRetry, type Deployment } from "../deployment/state.ts";
@@ -136,6 +137,7 @@ export function summarise(world: World, service: Service, { id, row }: Deploymen
   const untried = isUntried(world, service, row);
   const workload = workloadName(service.id, release);
   const hasStableSide = service.row.stable !== null && workloadName(service.id, service.row.stable) !== workload;
+  const returnsTo = cause === "rollback" ? findRestoredRelease(world, { id, row }) : undefined;
   return {
     id,
     fullName: `${fullNameOfService(service)}.${release.number}`,
@@ -146,6 +148,7 @@ export function summarise(world: World, service: Service, { id, row }: Deploymen
     workload,
     from,
     cause,
+    ...(returnsTo !== undefined && { returnsTo }),
     strategy: rollout.strategy,
     state,
     waitsFor: row.waiting?.for ?? null,

@@ -29,13 +29,15 @@ function describeLoss(world: World, volume: Volume, lostNodes: readonly string[]
   const copy = peersOf(row).find((peer) => isCurrent(world, peer) && !lostNodes.includes(peer.node));
   if (copy !== undefined) return `loses no row: its copy on ${copy.node} has all`;
   const logUntil = restorableSpans(world, id, now).at(-1)?.until;
+  const backedUpAt = showCatalog(world, id).backups.at(-1)?.at;
   const sources = [
     {
       name: `its ${replica?.standbySince === undefined ? "replica" : "standby"} on ${replica?.node}`,
       until: replica?.copy?.asOf,
     },
     { name: "its log in the repository", until: logUntil && Math.min(logUntil, now - logDelayMs) },
-    { name: "its last backup", until: showCatalog(world, id).backups.at(-1)?.at },
+    // A recovery replays a log that goes past the backup, so the log's worst case is the figure to tell.
+    { name: "its last backup", until: (logUntil ?? 0) > (backedUpAt ?? 0) ? undefined : backedUpAt },
   ];
   const [best] = sources.toSorted((one, other) => (other.until ?? 0) - (one.until ?? 0));
   if (best?.until === undefined) return "loses all rows";

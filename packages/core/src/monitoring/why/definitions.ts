@@ -2,6 +2,7 @@
 import { ServiceReleased, ServiceRemoved, ServiceScaled } from "../../delivery/application/events.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { services, type Service } from "../../delivery/application/state.ts";
+import { findRestoredRelease } from "../../delivery/deployment/restored-release.ts";
 import { DeploymentRequested } from "../../delivery/deployment/events.ts";
 import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
 import { deploymentId, serviceOf, workloadName } from "../../delivery/release/release.ts";
@@ -124,7 +125,7 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   );
   const keys = before == null ? [] : changedReleaseKeys(before, row.release, inquiry.caller);
   const title = `release ${row.release.number} of ${name}`;
-  const restored = before == null ? undefined : findRestoredRelease(inquiry, { id, row }, before.number);
+  const restored = findRestoredRelease(world, { id, row });
   const back = restored === undefined ? "" : ` back, as in release ${restored}`;
   const changed = keys.length === 0 ? `${title} ${describeProgress(row.state)}` : `${title} changed ${formatKeys(keys)}${back}`;
   const origin = request ?? { at: row.requestedAt, actor: { name: row.by } };
@@ -137,14 +138,6 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
     isFirst: before == null,
     explanation: { next, ...change(inquiry, last, origin, undo) },
   };
-}
-
-/** A rollback is a release with the content of the one before the last. */
-function findRestoredRelease({ world }: Inquiry, { id, row }: Pick<Deployment, "id" | "row">, last: number): number | undefined {
-  const read = (number: number) => world.get(deployments, deploymentId(serviceOf(id), number))?.row;
-  const number = read(last)?.from;
-  if (number == null) return undefined;
-  return isSameJson(read(number)?.release, { ...row.release, number }) ? number : undefined;
 }
 
 /** With only a service's name, `aether app rollback` and `aether deploy rollback` mean its newest deployment. */

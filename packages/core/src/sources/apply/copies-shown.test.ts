@@ -24,7 +24,9 @@ it("a hint names an application's volume as people do", () => {
 it("a secret's users have their present names", () => {
   const bench = new CopiesBench();
   bench.deploy(shopText());
+  const readNames = () =>
+    listSecrets({ world: bench.world, caller: operator, grants: [workloadGrant], keyIds: [] }, undefined)[0]?.userNames;
+  expect(readNames()).toEqual({ "workload db": "workload shop/db" });
   bench.must(RenameService.of("db", { to: "postgres" }));
-  const [secret] = listSecrets({ world: bench.world, caller: operator, grants: [workloadGrant], keyIds: [] }, undefined);
-  expect(secret?.userNames).toEqual({ "workload db": "workload shop/postgres" });
+  expect(readNames()).toEqual({ "workload db": "workload shop/postgres" });
 });

@@ -3,8 +3,8 @@ import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { fullNameOfPart } from "../names/resolve.ts";
-import { shownName, withoutRelease } from "../names/words.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
+import { withoutRelease } from "../names/words.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
@@ -53,7 +53,7 @@ function listed(
   // Backups outlast the file that has named their password.
   if (usedBy.length === 0 && repositoryPasswordRefusal(world, id, null) !== null) usedBy.push("the backups in a repository");
   const userNames = usedBy.flatMap((user) => {
-    const named = user.replace(/(?<=workload |routes of )\S+$/, (part) => nameService(part, fullNameOfPart(world, part)));
+    const named = user.replace(/(?<=workload |routes of )\S+$/, (part) => withoutRelease(nameOfWorkload(world, part)));
     return named === user ? [] : [[user, named] as const];
   });
   return {
@@ -66,11 +66,6 @@ function listed(
     ...(project && { project: project.application }),
     ...(userNames.length > 0 && { userNames: Object.fromEntries(userNames) }),
   };
-}
-
-function nameService(id: string, fullName: string | undefined): string {
-  const service = withoutRelease(fullName ?? id);
-  return service === fullName ? shownName(id, fullName) : service;
 }
 
 function deriveState(sealed: SecretRow["sealed"], keyIds: Reader["keyIds"]): SecretListed["state"] {

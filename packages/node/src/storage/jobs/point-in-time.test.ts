@@ -416,6 +416,13 @@ describe("the recovery of a database", () => {
     );
   });
 
+  it("is rehearsed with the log's minute at worst, also just after a backup", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.pass(40_000);
+    const rehearsed = JSON.stringify(await rehearseOn(shop, [shop.nodeOf(data)]));
+    expect(rehearsed).toContain("loses the rows of up to the last 1m: its log in the repository has the others");
+  });
+
   it("is not rehearsed with a log that has not been copied yet", async () => {
     const shop = await DatabaseShop.open();
     await shop.reportLog([]);

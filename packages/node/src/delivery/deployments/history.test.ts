@@ -1,0 +1,17 @@
+/** What the plan and the history tell of the difference between two releases. */
+import { expect, it } from "vitest";
+import { serviceText, Site } from "./testing/site.ts";
+
+const withGreeting = (greeting: string): string =>
+  serviceText(1).replace("environment = {", `environment = { GREETING = "${greeting}",`);
+
+it("a plan names the variable that changes, and a rollback the release that it brings back", async () => {
+  const site = new Site();
+  await site.deploy(withGreeting("hello"));
+  await site.pass(120_000);
+  expect((await site.deploy(withGreeting("goodbye"))).services).toMatchObject([{ changes: ["environment", "GREETING"] }]);
+  await site.pass(120_000);
+  await site.order("RevertService", "web");
+  expect(site.deployment("web.3")).toMatchObject({ cause: "rollback", returnsTo: 1 });
+  expect(site.deployment("web.2")).not.toHaveProperty("returnsTo");
+});
