@@ -30,6 +30,7 @@ import {
   type DeclaredService,
   type ServiceRelease,
 } from "../release/release.ts";
+import { changedFields } from "../release/changed-fields.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { stepsFault, type Rollout } from "../release/rollout.ts";
 import { routePortFault } from "../release/route-ports.ts";
@@ -436,30 +437,4 @@ function showChange(world: World, command: Deploy, change: Change): DeployPlan["
     totalBefore: row === undefined ? null : countWanted(world, declared.name, row.stable?.spec, stableSizing(row).total),
     rollout,
   };
-}
-
-function changedFields(from: ServiceRelease, to: ServiceRelease): readonly string[] {
-  const variables = changedKeys(from.spec.template.environment, to.spec.template.environment);
-  return [...changedKeys(flattenRelease(from), flattenRelease(to)), ...variables];
-}
-
-function changedKeys(before: Readonly<Record<string, unknown>>, after: Readonly<Record<string, unknown>>): readonly string[] {
-  return Object.keys({ ...before, ...after }).filter((key) => !isSameJson(before[key] ?? null, after[key] ?? null));
-}
-
-/**
- * The fields of the release, of its spec, its template and its container in one record, without the release's number and the
- * marks of its wording.
- */
-function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknown>> {
-  const { number: _number, spec, ...releaseFields } = release;
-  const { template, ...specFields } = spec;
-  const {
-    hasOwnLiterals: _hasOwnLiterals,
-    commandSecrets: _commandSecrets,
-    valuesOfRelease: _valuesOfRelease,
-    container,
-    ...templateFields
-  } = template;
-  return { ...container, ...templateFields, ...specFields, ...releaseFields };
 }
