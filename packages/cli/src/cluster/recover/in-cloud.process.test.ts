@@ -103,7 +103,10 @@ it("deletes a stopped machine only with consent, goes on after a kill, and keeps
 
 it("starts the lost instances elsewhere, restores a lost volume, and owns old and new machines", long, async () => {
   for (const slot of [0, 1, 2]) await expect.poll(() => aether(`exec web.${slot} -- echo runs`), patiently).toContain("runs");
-  await aether(`volume restore ${notesOn.get("n1")}.data --yes --timeout 60s`);
+  // The volume of n2 was given up, so one instance still cannot start.
+  expect(await aether(`volume restore ${notesOn.get("n1")}.data --yes --timeout 60s`, exit.notReady)).toMatch(
+    new RegExp(`2 of 3 ready; volume: ${notesOn.get("n2")}.data is on n2[^]*the data is restored, but notes fails`),
+  );
   await expect.poll(() => aether(`exec ${notesOn.get("n1")} -- ls data`), patiently).toContain("written-on-n1");
   expect(await aether("cloud orphans")).toContain("no orphans");
   expect(await aether("node power a1 off --yes")).toMatch(/as\s+off/);

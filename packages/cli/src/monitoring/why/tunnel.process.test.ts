@@ -22,7 +22,7 @@ describe.skipIf(rentedObstacle() !== null)("aether why", { timeout: 300_000 }, (
     await rented.aether(`cluster init ${rented.operator.file} --host admin@${member!.address} --host admin@${agent!.address}`);
     await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
     await rented.aether(`cluster scale --agents 1 --host ${agent!.address}`);
-    await rented.aether(`deploy ${rented.writeFile("shop.toml", blueprint)} --wait`);
+    await rented.aether(`deploy ${rented.writeFile("shop.toml", blueprint)}`);
   }, 400_000);
   afterAll(() => rented?.close());
 

@@ -137,18 +137,17 @@ export function routeFaults(scene: Scene): readonly Fault[] {
   const answering = (isWell: string): string =>
     `exec ${process.execPath} -e 'require("http").createServer((q, r) => r.writeHead(${isWell} ? 200 : 502).end())` +
     `.listen(process.env.PORT, process.env.AETHER_HOST)' `;
+  const wiki = (keys: string): string =>
+    application("wiki", service("wiki", serve, `routes = [{ host = "wiki.localhost", tls = "cluster"${keys} }]`));
   const blueGreen = 'deployment = { strategy = "blue-green", hold = "25s", healthy_for = "1s", min_requests = 0 }';
   return [
     {
       title: "a route's password secret is malformed",
-      files: {
-        wiki: application(
-          "wiki",
-          service("wiki", serve, 'routes = [{ host = "wiki.localhost", tls = "cluster", password_secret = "wiki/users" }]'),
-        ),
-      },
+      files: { wiki: wiki("") },
       async plant() {
+        // Such a value is refused once a route uses the secret.
         await scene.setSecret("wiki/users", "no colon");
+        await scene.apply("wiki", wiki(', password_secret = "wiki/users"'));
         await scene.until("/v1/entrances", /are closed/);
       },
       ask: "wiki.localhost",
