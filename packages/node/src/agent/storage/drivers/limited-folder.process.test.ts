@@ -87,6 +87,8 @@ describe.skipIf(!isInstalled("mkfs.xfs") || whyNoSmallDisk("ext4") !== null)("a 
     write("kept");
     await driver.takeSnapshot(id, "good");
     for (const point of [place, `${place}@disk/mount`]) execFileSync("umount", [point]);
+    // Another process's mount namespace may still have the file system, and a new mount would then share it without reading the image.
+    await expect.poll(() => runTool("losetup", ["--list", "--output", "BACK-FILE"]), { timeout: 30_000 }).not.toContain(dataDir);
     writeFileSync(`${place}@disk/image`, Buffer.alloc(MiB), { flag: "r+" });
     await mountVolumes(volumesFolder(dataDir));
     await expect(attach()).rejects.toThrow("mount failed");
