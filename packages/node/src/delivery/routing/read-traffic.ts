@@ -8,7 +8,7 @@ import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts"
 
 const withinMs = 800;
 /** The readings of so many routings, with all their sides, fit into one frame. */
-const routingsPerQuestion = 25;
+export const routingsPerQuestion = 25;
 const isReading = Schema.is(Schema.Array(SideReading));
 
 export function trafficReader(world: World, ask: (question: Question) => Promise<readonly Reply[]>): ReadTraffic {

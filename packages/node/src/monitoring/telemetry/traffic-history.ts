@@ -16,12 +16,11 @@ import type { CountedRequests } from "@aether/core/internal/monitoring/health/fa
 import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { TrafficRound } from "@aether/core/internal/monitoring/alert-evaluation/traffic-evaluator";
+import { routingsPerQuestion } from "../../delivery/routing/read-traffic.ts";
 import { RecentFailures } from "./recent-failures.ts";
 
 /** With the most routings that a cluster can have, each is read in every fourth round. */
 const routingsPerRound = 250;
-/** One question to the entrances holds so many. `aether health` waits for it, so the others wait for their round. */
-const routingsBetweenRounds = 25;
 /** For so long after an error or a change of its routes, a service is also read between the rounds. */
 const unsettledMs = 15_000;
 /** Readers share a reading that is younger. */
@@ -123,10 +122,11 @@ export class TrafficHistory {
       const failures = this.#keep(id)?.failures;
       return failures === undefined ? [] : { id, failures, ageMs: at - Math.max(changedAt, failures.failedAt) };
     });
+    // `aether health` waits for this reading, so it is one question, and the other routings wait for their round.
     const wanted = candidates
       .filter(({ ageMs }) => ageMs < withinMs)
       .toSorted((a, b) => a.ageMs - b.ageMs)
-      .slice(0, routingsBetweenRounds);
+      .slice(0, routingsPerQuestion);
     if (wanted.length === 0) return;
     const readings = await this.#read(wanted.map(({ id }) => id));
     if (readings.length === 0) return;
