@@ -16,6 +16,7 @@ import {
 import { referencesIn } from "../spec/secrets.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { workloadOf } from "../placement/state.ts";
+import { workloadOfVolume } from "../placement/volume-users.ts";
 import { passwordPathOf, type Repository } from "../spec/backup.ts";
 import { unreadableSecretFault, wrongPasswordFault } from "../spec/repository-faults.ts";
 import { applicationVolumeIds, isStandalone } from "../spec/storage.ts";
@@ -54,7 +55,7 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
   if (isOfCluster && (opensBackups || recorded.length > 0))
     return reject(
       "conflict",
-      `secret ${path} is the password of a repository, whose backups would not open with another value or without it`,
+      describeLock(path),
       "set the new password as another secret, and name that as password in [volume_backup]; " +
         "if the secret has a wrong value, first: aether volume backup list VOLUME --refresh",
     );
@@ -64,14 +65,18 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
       `secret ${path} is still the password of ${recorded.length} of the repositories below the address of [volume_backup]`,
       "the cluster gives them the new password one by one; see: aether volume job list",
     );
-  if (!opensBackups) return formerPasswordRefusal(world, path);
+  if (!opensBackups)
+    return formerPasswordRefusal(world, path) ?? (present.mayBeUnreadable ? null : unusedVolumeRefusal(world, path));
   return reject(
     "conflict",
-    `secret ${path} is the password of a repository, whose backups would not open with another value or without it`,
+    describeLock(path),
     "add the new password there with `restic key add`, set it as another secret, and name that as password in [backup]; " +
       "if the repository has another password already, first: aether volume backup list VOLUME --refresh",
   );
 }
+
+const describeLock = (path: string): string =>
+  `secret ${path} is the password of a repository, whose backups would not open with another value or without it`;
 
 const listRepositoriesOf = (world: World, path: string): readonly string[] =>
   listPresent(world, world.all(backupRepositories)).filter(
@@ -92,6 +97,20 @@ function formerPasswordRefusal(world: World, path: string): Rejection | null {
     "conflict",
     `secret ${path} is the last password that has opened a repository, and no job has succeeded with the new one`,
     "add the new password there with `restic key add`, and then: aether volume backup list VOLUME --refresh",
+  );
+}
+
+/** A volume outlives the workloads that have named its repository, and its backups are needed for as long as it is kept. */
+function unusedVolumeRefusal(world: World, path: string): Rejection | null {
+  const isUnused = (volume: string): boolean =>
+    world.get(volumes, volume)?.row.wanted === "kept" && world.get(workloads, workloadOfVolume(world, volume)) === undefined;
+  // The cluster itself gives the repositories at its own address a new password, which their catalogs do not show.
+  const isElsewhere = (volume: string): boolean => catalogOf(world, volume).location !== findClusterStorage(world)?.address;
+  if (!listOpenedVolumes(world, path).filter(isUnused).some(isElsewhere)) return null;
+  return reject(
+    "conflict",
+    describeLock(path),
+    "they are those of a volume that nothing uses; if you need it no longer, find it with `aether volume list`, and remove it",
   );
 }
 

@@ -6,19 +6,21 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { findOutage, needsVolume } from "@aether/core/internal/delivery/application/outage";
 import { registry } from "@aether/core/internal/registry";
 import { secretTerms } from "@aether/core/internal/storage/backup/data-secrets";
+import { jobsOf } from "@aether/core/internal/storage/backup/review";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { memberOf, clusterId } from "@aether/core/internal/testing/rules-bench";
 import { listHoldingVolumes } from "@aether/core/internal/workloads/secret/holders";
 import { sealedAt, countSealedBy } from "@aether/core/internal/workloads/secret/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
 import { resealing } from "../../workloads/secrets/reseal.ts";
 import { seal, unseal, deriveSealingKey } from "../../workloads/secrets/seal.ts";
 import { answerer } from "../../workloads/secrets/serve.ts";
 import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
-import { ask, made, report, shown } from "./testing/job-market.ts";
+import { ask, made, refusal, report, shown } from "./testing/job-market.ts";
 import { lastJob } from "./testing/sites.ts";
 
 const blueprint = (instances = 1) => `
@@ -271,4 +273,24 @@ it("a deployment warns before it generates a password for data that exists", asy
   expect(warnings.join()).toContain(
     "the secret shop/db gets a new value, and the data in shop/db.0.data may need the former one",
   );
+});
+
+it("the password of a repository stays with a volume that has outlived its application", async () => {
+  const shop = await deployed();
+  await report(shop, await ask(shop, { kind: "backup" }, uploads), { outcome: made });
+  await report(shop, jobsOf(shop.world, uploads).at(-1)!.id, { outcome: {} });
+  for (const service of ["worker", "web", "db"]) await shop.order("RemoveService", service);
+  await shop.pass(60_000);
+  for (const { id } of [...shop.world.all(workloads)]) await shop.order("RemoveWorkload", id, { purge: true, volumes: true });
+  await shop.pass(60_000);
+  expect(shop.world.get(workloads, "web")).toBeUndefined();
+
+  const locked = /^conflict: secret restic is the password of a repository/;
+  expect(refusal(shop, "RemoveSecret", "restic", { force: true })).toMatch(locked);
+  expect(refusal(shop, "SetSecret", "restic", { sealed: seal(shop.key, "restic", Buffer.from("other")) })).toMatch(locked);
+  expect(shop.planWithoutSecrets().removed).not.toContain("restic");
+
+  await shop.order("DeleteVolume", uploads);
+  await shop.pass(60_000);
+  expect(refusal(shop, "RemoveSecret", "restic", { force: true })).toBe("ok");
 });
