@@ -188,7 +188,7 @@ export const tools: readonly Tool[] = [
     unpack: ["rsyslog", "rsyslog-gnutls", "libestr0", "libfastjson4"],
     folder: "aether-rsyslog",
   },
-  { for: "what an observing agent runs and writes, and a slow start of swtpm", bare: ["strace"] },
+  { for: "what an observing agent or a process's start runs, and a slow start of swtpm", bare: ["strace"] },
   {
     for: "seeds of machines, against cloud-init and netplan",
     bare: [

@@ -9,13 +9,14 @@ import type { Assignment } from "@aether/core/internal/workloads/placement/assig
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { hasOwnUser, hidingLines, ownAccountOf, ownUserLines, prepareOwnUser } from "./confinement.ts";
+import { hasOwnUser, listHidingMounts, listOwnUserMounts, ownAccountOf, ownProcMount, prepareOwnUser } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
 import { withGuardedVolumes } from "./guarded-volumes.ts";
-import { mountLines, withResolver } from "./resolver-mounts.ts";
+import { listFileMounts, optionalMountLines, requiredMountLines, type Mount } from "./mount-table.ts";
+import { withResolver } from "./resolver-mounts.ts";
 import type { Account, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
-import { isInMountFolder, prepareStableMounts, stableMountLines, type StableMount } from "./stable-paths.ts";
+import { isInMountFolder, listStableSteps, prepareStableMounts, type StableMount } from "./stable-paths.ts";
 import { failureMessage, runTool, ToolError } from "./tool.ts";
 import { workFolderOf } from "./work-folder.ts";
 import { hasLowPort } from "./own-interface.ts";
@@ -128,8 +129,7 @@ function inOpenFolder(task: Task, command: readonly string[]): readonly string[]
   if (task.isOpen !== true) return command;
   const lines = [
     ...pinLinkLines(task),
-    ...bindLines(task).map((line) => `/bin/${line}`),
-    ...stableMountLines(task, listStableMounts(task)),
+    ...requiredMountLines(task, [...listBinds(task), ...listStableSteps(task, listStableMounts(task))]),
     `cd ${quoted(homeOf(task))}; unset OLDPWD`,
     'exec "$@"',
   ];
@@ -149,14 +149,17 @@ export function asAccount(task: Task, program: Program): Program {
   const capabilities = hasLowPort(task) ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
   const asRoot = [
     ...pinLinkLines(task),
-    ...bindLines(task),
-    ...mountLines(task.resolver?.files),
-    ...(hasOwnUser(task) ? ownUserLines(task) : []),
-    ...stableMountLines(task, listStableMounts(task), `setpriv ${setprivOptions(account).join(" ")}`),
+    ...optionalMountLines(task, [...listFileMounts(task.resolver?.files), ...(hasOwnUser(task) ? [ownProcMount] : [])]),
+    ...requiredMountLines(task, [
+      ...listBinds(task),
+      ...(hasOwnUser(task) ? listOwnUserMounts(task) : []),
+      ...listStableSteps(task, listStableMounts(task), `setpriv ${setprivOptions(account).join(" ")}`),
+      ...(hasOwnUser(task) ? listHidingMounts(task) : []),
+    ]),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout or /dev/stderr.
-    `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
-    `if [ -p /proc/self/fd/2 ]; then chown +${account.uid} /proc/self/fd/2; fi`,
-    ...(hasOwnUser(task) ? hidingLines(task) : []),
+    "if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then streams=/proc/self/fd/1; fi",
+    'if [ -p /proc/self/fd/2 ]; then streams="$streams /proc/self/fd/2"; fi',
+    `[ -z "$streams" ] || chown +${account.uid} $streams`,
     `exec setpriv ${[...setprivOptions(account), ...capabilities].join(" ")} "$@"`,
   ];
   const asUser = [
@@ -180,17 +183,13 @@ export function switchUser({ account }: Task, user: Omit<Account, "name"> | unde
 const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
 
 /** `nodev`: root unpacks artifacts and restores backups, which may bring a device file that opens the node's disk to this user. */
-const bindLines = (task: Task): readonly string[] =>
+const listBinds = (task: Task): readonly Mount[] =>
   listMounts(task).map(({ folder, mountPoint, readOnly }) => {
     // A share that an operator has mounted in a volume comes along. It would stay writable in a read-only one.
-    const bind = readOnly || folder === workFolderOf(task) ? "--bind" : "--rbind";
-    return `mount -n ${bind} ${bindOptions(task, readOnly)}${quoted(folder)} ${quoted(mountPoint)}`;
+    const bind = readOnly || folder === workFolderOf(task) ? "bind" : "rbind";
+    const options = [bind, ...(readOnly ? ["ro"] : []), ...(task.account === undefined ? [] : ["nodev", "nosuid"])];
+    return { source: folder, target: mountPoint, options };
   });
-
-function bindOptions({ account }: Task, readOnly: boolean): string {
-  const options = [...(readOnly ? ["ro"] : []), ...(account === undefined ? [] : ["nodev", "nosuid"])];
-  return options.length === 0 ? "" : `-o ${options.join(",")} `;
-}
 
 const listMounts = (task: Task) => [
   { folder: workFolderOf(task), mountPoint: ownHomeOf(task), path: homeOf(task), isOwned: undefined, readOnly: false },

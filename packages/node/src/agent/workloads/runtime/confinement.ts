@@ -6,9 +6,9 @@ import { hash } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { ownUserIds, type Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { runPath } from "./launcher.ts";
+import { listFileMounts, type Mount } from "./mount-table.ts";
 import type { Account, Task } from "./runtime.ts";
 
 type Place = Pick<Task, "folder">;
@@ -73,23 +73,29 @@ export async function prepareOwnUser(task: Task, { uid, gid }: Account, home: st
   }
 }
 
-/** Shell commands for root in the task's mount namespace. They must come before the stable paths, which may hide the data folder. */
-export const ownUserLines = (task: Place): readonly string[] => [
-  ...Object.entries(userFilesOf(task)).map(([path, source]) => `mount -n --bind -o ro ${quoted(source)} ${path}`),
-  `mount -n --bind ${quoted(dataDirOf(task))} ${quoted(passageOf(task))}`,
-];
+export const passageMountOf = (task: Place): Mount => ({ source: dataDirOf(task), target: passageOf(task), options: ["bind"] });
 
-/** The same, after all other mounts, whose sources may lie in what these hide. */
-export function hidingLines(task: Task): readonly string[] {
+/** They must come before the stable paths, which may hide the data folder. */
+export const listOwnUserMounts = (task: Place): readonly Mount[] => [...listFileMounts(userFilesOf(task)), passageMountOf(task)];
+
+/** They come after all other mounts, whose sources may lie in what these hide. */
+export function listHidingMounts(task: Task): readonly Mount[] {
   // nscd would answer in place of the task's /etc/passwd, and does not know its user.
   const hidden = ["/run/nscd", ...(isConfined(task) ? [dataDirOf(task), ...hiddenFolders] : [])];
   const stablePaths = Object.values(task.paths?.volumes ?? {});
   const holdsNoVolume = (folder: string): boolean => stablePaths.every((path) => !path.startsWith(`${folder}/`));
-  const ownFolder = quoted(behindPassage(task, tmpFolderOf(task)));
+  const ownFolder = behindPassage(task, tmpFolderOf(task));
   return [
-    ...hidden.map(quoted).map((path) => `[ ! -d ${path} ] || mount -n -t tmpfs -o ro,mode=755 hidden ${path}`),
-    ...temporaryFolders.filter(holdsNoVolume).map((path) => `[ ! -d ${path} ] || mount -n --bind ${ownFolder} ${path}`),
-    // Linux before 5.8 lacks `hidepid=invisible`. Others' command lines are then visible, as they are to every user.
-    "mount -n -t proc -o nosuid,nodev,noexec,hidepid=invisible proc /proc 2>/dev/null || :",
+    ...hidden.map((target): Mount => ({ source: { type: "tmpfs" }, target, options: ["ro", "mode=755"], ifPresent: true })),
+    ...temporaryFolders
+      .filter(holdsNoVolume)
+      .map((target) => ({ source: ownFolder, target, options: ["bind"], ifPresent: true })),
   ];
 }
+
+/** It may fail: Linux before 5.8 lacks `hidepid=invisible`. Others' command lines are then visible, as they are to every user. */
+export const ownProcMount: Mount = {
+  source: { type: "proc" },
+  target: "/proc",
+  options: ["nosuid", "nodev", "noexec", "hidepid=invisible"],
+};

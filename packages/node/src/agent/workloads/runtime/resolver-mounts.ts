@@ -9,7 +9,7 @@ import type { Task, TaskResolver } from "./runtime.ts";
 import { runTool } from "./tool.ts";
 
 /** Mount commands for a start, which ignore failures. If the node's file is missing at this moment, the program starts with what the node has. */
-export const mountLines = (files: TaskResolver["files"] = {}): readonly string[] =>
+const mountLines = (files: TaskResolver["files"] = {}): readonly string[] =>
   strictMountLines(files).map((line) => `${line} || :`);
 
 export const strictMountLines = (files: TaskResolver["files"]): readonly string[] =>

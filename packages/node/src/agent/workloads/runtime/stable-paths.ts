@@ -8,8 +8,9 @@ import { basename, dirname, join, normalize } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { ProcessPaths } from "@aether/core/internal/storage/volume/order";
 import { volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
-import { dataDirOf, isConfined, passageOf } from "./confinement.ts";
+import { dataDirOf, isConfined, passageMountOf, passageOf } from "./confinement.ts";
 import { isOwnFolder, keptMarker } from "./launcher.ts";
+import { formatMountCommand, type Mount, type MountStep } from "./mount-table.ts";
 import type { Task } from "./runtime.ts";
 import { workFolderOf } from "./work-folder.ts";
 
@@ -118,22 +119,25 @@ export async function prepareStableMounts(task: Task, mounts: readonly StableMou
   }
 }
 
-/**
- * Shell commands for root in the task's namespace. They come after the mounts whose sources they may hide. `asUser` begins a command that
- * runs as the task's account.
- */
-export function stableMountLines(task: Task, mounts: readonly StableMount[], asUser = ""): readonly string[] {
-  if (mounts.length === 0) return [];
+/** These steps come after the mounts whose sources they may hide. `asUser` begins a command that runs as the task's account. */
+export function listStableSteps(task: Task, mounts: readonly StableMount[], asUser = ""): readonly MountStep[] {
   const covers = coversOf(task, mounts);
-  const mountEmpty = "/bin/mount -n -t tmpfs -o mode=755,nodev,nosuid paths";
-  const outerFolders = listOuterFolders(task, covers).map(quoted);
+  const outerFolders = listOuterFolders(task, covers);
+  // Covering a folder that the user cannot pass takes nothing from it. The kernel decides that, because groups and ACLs count too.
+  const coverIfClosed = (folder: string): string =>
+    `[ ! -d ${quoted(folder)} ] || ${asUser} test -x ${quoted(folder)} || ${formatMountCommand(task, coverOf(folder))}`;
+  // The node may have the volume mounted at a real path, which rules out a table. In a table, mount(8) makes the mount points.
+  const hasRealPath = mounts.some(({ path }) => !isInMountFolder(path));
+  const options = hasRealPath ? ["rbind"] : ["rbind", "X-mount.mkdir"];
   return [
-    ...(mayHideDataDir(task, covers) ? [`/bin/mount -n --bind ${quoted(dataDirOf(task))} ${quoted(passageOf(task))}`] : []),
-    // Covering a folder that the user cannot pass takes nothing from it. The kernel decides that, because groups and ACLs count too.
-    ...outerFolders.map((folder) => `[ ! -d ${folder} ] || ${asUser} test -x ${folder} || ${mountEmpty} ${folder}`),
-    ...(outerFolders.length > 0 ? [`(umask 022; /bin/mkdir -p ${covers.map(quoted).join(" ")})`] : []),
-    ...covers.map((cover) => `${mountEmpty} ${quoted(cover)}`),
-    `(umask 022; /bin/mkdir -p ${mounts.map(({ path }) => quoted(path)).join(" ")})`,
-    ...mounts.map(({ source, path }) => `/bin/mount -n --rbind ${quoted(source)} ${quoted(path)}`),
+    ...(mayHideDataDir(task, covers) ? [passageMountOf(task)] : []),
+    ...outerFolders.map(coverIfClosed),
+    ...(outerFolders.length > 0 ? [makeFoldersLine(covers)] : []),
+    ...covers.map(coverOf),
+    ...(hasRealPath ? [makeFoldersLine(mounts.map(({ path }) => path))] : []),
+    ...mounts.map(({ source, path }) => ({ source, target: path, options })),
   ];
 }
+
+const coverOf = (target: string): Mount => ({ source: { type: "tmpfs" }, target, options: ["mode=755", "nodev", "nosuid"] });
+const makeFoldersLine = (folders: readonly string[]): string => `(umask 022; /bin/mkdir -p ${folders.map(quoted).join(" ")})`;
