@@ -257,11 +257,12 @@ describe("a base backup", () => {
     expect(cluster.openJobs[0]?.row).toMatchObject({ task: { forLog: true }, cancelling: true });
   });
 
-  it("tells whoever waits for it what it is for", async () => {
+  it("tells whoever waits for it what it is for, and where it is listed", async () => {
     const cluster = await Cluster.open();
     await cluster.needBase("new");
     expect(showJob(cluster.world, await cluster.request(id, { kind: "backup" })).waiting).toBe(
-      "an automatic backup of shop/shop.0.data comes first, so that its database can return to any second",
+      "an automatic backup of the volume shop/shop.0.data comes first, so that its database can return to any second " +
+        "(it will be in: aether volume backup list shop/shop.0.data)",
     );
   });
 
