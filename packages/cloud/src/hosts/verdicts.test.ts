@@ -38,7 +38,7 @@ it.each<[Partial<HostFacts>, string]>([
   [{ processor: "aarch64" }, ""],
   [{ processor: "armv7l" }, "architecture no"],
   [{ wordBits: 32 }, "architecture no"],
-  [{ lacksMemoryController: true }, "memory warning"],
+  [{ lacksMemoryController: true }, "cgroups warning"],
   [{ systemd: Number.NaN }, "systemd no"],
   [{ systemd: 239 }, "systemd no"],
   [{ selinuxNeed: "allow_execmem on" }, "selinux no"],

@@ -106,8 +106,8 @@ function rsync({ hasRsync, hasPackageManager }: HostFacts, { getsPackages }: Exp
 function memory({ memoryKib, lacksMemoryController }: HostFacts): PreflightCheck {
   if (lacksMemoryController && memoryKib >= 400 * mib)
     return warned(
-      "memory",
-      `${sizeText(memoryKib)}, and no limit can be enforced: the cgroup controller memory is off`,
+      "cgroups",
+      "no limit of memory can be enforced: the cgroup controller memory is off",
       "add cgroup_enable=memory to the kernel's command line (on a Raspberry Pi: /boot/firmware/cmdline.txt), and reboot",
     );
   if (memoryKib >= 0.85 * gib) return passed("memory", sizeText(memoryKib));

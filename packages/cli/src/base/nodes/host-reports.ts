@@ -1,5 +1,5 @@
 /** Collects the checks of hosts, and says in short what they have found. */
-import { stillInstalling, type HostCheck } from "@aether/core/internal/maintenance/host-check/protocol";
+import { stillInstalling, type CheckName, type HostCheck } from "@aether/core/internal/maintenance/host-check/protocol";
 import type { HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
 import { clientOf, type Api } from "../context/api.ts";
 import { counted } from "../terminal/counted.ts";
@@ -14,6 +14,19 @@ export interface NodeReport extends HostReportAnswer {
 export interface SharedCheck extends HostCheck {
   readonly nodes: readonly string[];
 }
+
+/** A check of the preflight, which runs before the host has an agent. */
+export interface HostWarning {
+  readonly host: string;
+  readonly check: string;
+}
+
+/** For each check of the preflight that an agent repeats, the agent's name for it. */
+const repeatedChecks: Readonly<Record<string, CheckName>> = {
+  cgroups: "cgroups",
+  containers: "containers",
+  rsync: "volume-moves",
+};
 
 /** How long bootstrap and `agent join` wait for the checks. */
 export const summaryMs = 20_000;
@@ -98,6 +111,12 @@ export function formatCounts(reports: readonly NodeReport[], listed = reports.fl
   ]
     .flat()
     .join(", ");
+}
+
+/** The report without the warnings that the preflight has given for its host already, with their remedies. */
+export function omitRepeatedWarnings(report: NodeReport, host: string | undefined, warned: readonly HostWarning[]): NodeReport {
+  const told = new Set<string | undefined>(warned.filter((each) => each.host === host).map(({ check }) => repeatedChecks[check]));
+  return { ...report, checks: report.checks.filter(({ name, state }) => state !== "warning" || !told.has(name)) };
 }
 
 /** The lines with which bootstrap and `agent join` end. They count what is listed, so a finding of three nodes is one. */

@@ -8,7 +8,7 @@ import type { EntranceShown } from "@aether/core/internal/delivery/ingress/route
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { checkWhenInstalled, forEachNode, formatSummary } from "../../base/nodes/host-reports.ts";
+import { checkWhenInstalled, forEachNode, formatSummary, omitRepeatedWarnings } from "../../base/nodes/host-reports.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { dialOf, type JournalNode } from "../../base/home/journal.ts";
@@ -46,7 +46,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
     await untilNone(w, "the members' agents are on duty", hint, () => absentAgents(w, names));
     warnOfIdentity(b);
     if (!isLocalPlan(b.plan)) await verifyNetwork(b, connection.api);
-    await checkHosts(b, connection.api, names);
+    await checkHosts(b, connection.api, nodes);
     if (!entrances) return { runsWorkloads: true };
     if (isLocalPlan(b.plan)) await openLocalEntrances(w, names);
     const started = await awaitEntrances(w, names);
@@ -58,11 +58,16 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
 }
 
 /** The nodes of a local cluster share one host. If a check cannot run, the cluster is made all the same. */
-async function checkHosts({ plan, steps, waitMs }: Bootstrap, api: Api, names: readonly string[]): Promise<void> {
+async function checkHosts({ plan, steps, waitMs }: Bootstrap, api: Api, nodes: readonly JournalNode[]): Promise<void> {
   steps.inform("checking the hosts");
+  const names = nodes.map(({ name }) => name);
+  const hostOf = new Map(nodes.map(({ name, host }) => [name, host?.name]));
   const check = (name: string) => checkWhenInstalled(api, name, waitMs, (text) => steps.inform(text));
   try {
-    steps.hostSummary = formatSummary(await forEachNode(isLocalPlan(plan) ? names.slice(0, 1) : names, check, () => undefined));
+    const reports = await forEachNode(isLocalPlan(plan) ? names.slice(0, 1) : names, check, () => undefined);
+    steps.hostSummary = formatSummary(
+      reports.map((each) => omitRepeatedWarnings(each, hostOf.get(each.name), steps.hostWarnings)),
+    );
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
   }

@@ -15,6 +15,7 @@ import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { startDaemons } from "./daemons.ts";
 import { Installer, pasteHint } from "./installer.ts";
 import { firstNodes, hostOfNode } from "./placement.ts";
+import type { HostWarning } from "../../base/nodes/host-reports.ts";
 import { refuseUnfit } from "./preflight.ts";
 
 /** Evaluates the hosts of the first nodes; a spare one may be off. */
@@ -33,9 +34,10 @@ export async function preflightHosts(
   const { configuration } = plan;
   const warn = (text: string): void => steps.warn(text);
   const report = (text: string): void => steps.inform(text);
+  const onWarned = (checks: readonly HostWarning[]): void => void steps.hostWarnings.push(...checks);
   packAhead(hosts, b.folder);
   report("checking the hosts and the ports between them");
-  return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, configuration, warn, report }) };
+  return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, configuration, warn, onWarned, report }) };
 }
 
 export function makeHostsProvisioner(settings: HostsSettings): Provisioner {

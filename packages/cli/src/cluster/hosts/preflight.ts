@@ -23,6 +23,8 @@ export interface Candidates {
   /** The cluster's, which says what an agent needs. */
   readonly configuration: unknown;
   readonly warn: (text: string) => void;
+  /** Gets the checks that `warn` has told of. */
+  readonly onWarned?: (checks: readonly HostCheck[]) => void;
   readonly report?: (text: string) => void;
 }
 
@@ -47,6 +49,7 @@ export async function refuseUnfit(instances: HostInstances, candidates: Candidat
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
   const warningLines = formatWarnings(warnings);
   for (const line of warningLines) warn(line);
+  candidates.onWarned?.(warnings);
   if (broken.length > 0) throw preflightFailure(broken);
   await completeHosts(instances, candidates, checks);
   await prepareDataDisks(instances, candidates);

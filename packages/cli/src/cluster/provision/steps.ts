@@ -7,6 +7,7 @@ import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { provider, providerFor } from "../../base/provider/provider-call.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
+import type { HostWarning } from "../../base/nodes/host-reports.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { stepProgress, type StepProgress } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -44,6 +45,8 @@ export interface Did<A> {
 export class Steps {
   /** What the checks of the hosts have found, as lines. Empty if none ran. */
   hostSummary = "";
+  /** What the preflight has warned of, so that `hostSummary` does not repeat it. */
+  readonly hostWarnings: HostWarning[] = [];
   private readonly progress: StepProgress;
   private readonly names: readonly StepName[];
   private current: StepName = stepNames[0];
