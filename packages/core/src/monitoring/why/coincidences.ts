@@ -1,4 +1,8 @@
 /** What has happened near the things of a chain at about the time of its symptom. Nothing here is claimed to be a cause. */
+import { siblingsOf } from "../../delivery/deployment/siblings.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
+import { serviceOf } from "../../delivery/release/release.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 import { link, type Inquiry } from "./chain.ts";
 import { isHappening, readHappening } from "./happenings.ts";
 import { nodeTopic, nounOf, topicOfThing, workTopic, type Logged } from "./history.ts";
@@ -9,7 +13,7 @@ import { findDependencies } from "./dependencies.ts";
 const window = { beforeMs: 15 * 60_000, afterMs: 30_000, withoutSymptomMs: 3_600_000 };
 const shownMax = 6;
 
-/** `things` are NOUN/ID. Entries that the chain has are left out. */
+/** `things` are NOUN/ID. Entries that the chain has are left out. Releases that were deployed together are one coincidence. */
 export function listCoincidences(things: readonly string[], chain: readonly Link[], inquiry: Inquiry): readonly Link[] {
   const times = chain.flatMap(({ at }) => at ?? []);
   const from = times.length === 0 ? inquiry.now - window.withoutSymptomMs : Math.max(...times) - window.beforeMs;
@@ -32,13 +36,48 @@ export function listCoincidences(things: readonly string[], chain: readonly Link
     )
     .toSorted((a, b) => b.index - a.index);
   const found = new Map<string, Link>();
+  const listedReleases = new Set<string>();
+  const isNamedByChain = (deployment: string): boolean => chain.some(({ thing }) => thing === `deployment/${deployment}`);
   for (const logged of events) {
     if (found.size === shownMax) break;
-    const happening = readHappening(logged, inquiry);
-    const text = happening?.text ?? happening?.explanation.links[0]?.text;
+    const siblings = listSiblings(logged, inquiry);
+    const isSiblingsPart = siblings.some(
+      (id) => listedReleases.has(id) || (isNamedByChain(id) && !isNamedByChain(logged.event.id)),
+    );
+    if (isSiblingsPart) continue;
+    if (siblings.length > 0) listedReleases.add(logged.event.id);
+    const text = siblings.length === 0 ? describe(logged, inquiry) : describeJointDeployment(logged, siblings, events, inquiry);
     if (text === undefined || found.has(text)) continue;
     const by = logged.actor.role === "operator" ? `, by ${logged.actor.name}` : "";
     found.set(text, link(`${nounOf(logged.event)}/${logged.event.id}`, text + by, logged));
   }
   return [...found.values()];
+}
+
+function describe(logged: Logged, inquiry: Inquiry): string | undefined {
+  const happening = readHappening(logged, inquiry);
+  return happening?.text ?? happening?.explanation.links[0]?.text;
+}
+
+/** The ids of the deployments that were requested with this one. Empty for any other event. */
+function listSiblings({ event }: Logged, { world }: Inquiry): readonly string[] {
+  const deployment = event.type === "DeploymentRequested" ? world.get(deployments, event.id) : undefined;
+  return deployment === undefined ? [] : siblingsOf(world, deployment).map(({ id }) => id);
+}
+
+/** It says what each of the releases among `events` has changed, and only names the other services. */
+function describeJointDeployment(
+  first: Logged,
+  siblings: readonly string[],
+  events: readonly Logged[],
+  inquiry: Inquiry,
+): string {
+  const parts = events.filter(({ index, event }) => index === first.index && event.type === first.event.type);
+  const changing = parts.filter((part) => (readHappening(part, inquiry)?.keys ?? []).length > 0);
+  const described = changing.length > 0 ? changing : [first];
+  const others = [first.event.id, ...siblings]
+    .filter((id) => described.every(({ event }) => event.id !== id))
+    .map((id) => fullNameOf(inquiry.world, serviceOf(id)));
+  const text = described.flatMap((part) => describe(part, inquiry) ?? []).join("; ");
+  return others.length === 0 ? text : `${text}, together with ${others.join(", ")}`;
 }

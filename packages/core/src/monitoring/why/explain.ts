@@ -81,7 +81,7 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
   );
   const rivals = (first?.rivals ?? []).filter((rival) => chain.every((each) => each.index !== rival.index));
   const coincidences = [
-    ...rivals.map((rival) => nearby.find(({ index: entry }) => entry === rival.index) ?? rival),
+    ...new Set(rivals.map((rival) => nearby.find(({ index: entry }) => entry === rival.index) ?? rival)),
     ...nearby.filter((each) => rivals.every((rival) => rival.index !== each.index)),
   ];
   // What ends in the same cause is no further finding.
