@@ -39,5 +39,5 @@ const columns = (rows: readonly DeploymentSummary[], paint: Paint): readonly Col
   { title: "REASON", cell: formatReason, long: "cut", narrowsFirst: true },
 ];
 
-const formatReason = ({ reason, returnsTo }: DeploymentSummary): string =>
+export const formatReason = ({ reason, returnsTo }: Pick<DeploymentSummary, "reason" | "returnsTo">): string =>
   reason === "" && returnsTo !== undefined ? `back to release ${returnsTo}` : printable(reason);

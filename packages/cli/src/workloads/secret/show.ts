@@ -20,7 +20,7 @@ const columns: readonly Column<SecretListed>[] = [
   { title: "USED BY", cell: formatUsers, long: "cut" },
 ];
 
-function formatUsers({ usedBy, userNames, project }: SecretListed): string {
+export function formatUsers({ usedBy, userNames, project }: Pick<SecretListed, "usedBy" | "userNames" | "project">): string {
   if (usedBy.length === 0) return project === undefined ? "-" : `the Compose project ${project}`;
   return usedBy.map((user) => (userNames?.[user] ?? user).replace(/^workload /, "")).join(", ");
 }
