@@ -57,4 +57,6 @@ export const featureTable = {
   folderModes: { level: 9, agents: true, title: "volumes whose mode has setgid or sticky" },
   lostVolumes: { level: 9, title: "records of the volumes that a deleted machine has taken along" },
   emptyVolumes: { level: 9, agents: true, title: "empty volumes of images that tie no instance to a node" },
+  failedPlacements: { level: 9, title: "rollbacks that record the failed instance" },
+  volumeNames: { level: 9, agents: true, title: "names of volumes on nodes" },
 } as const satisfies Record<string, FeatureDeclaration>;

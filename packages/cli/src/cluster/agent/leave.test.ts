@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { expect, it, onTestFinished } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
-import { refuseWithRootDisks } from "./leave.ts";
+import { refuseWithRootDisks, refuseWithVolumes } from "./leave.ts";
 
 it("an agent does not leave with a stopped machine's root disk, but with a container's files", async () => {
   const path = mkdtempSync(join(tmpdir(), "aether-leave-"));
@@ -22,4 +22,17 @@ it("an agent does not leave with a stopped machine's root disk, but with a conta
     code: exit.rejected,
     message: expect.stringContaining("the root disk of pc.0,"),
   });
+});
+
+const origin = { application: "notes", service: "db", release: 1 };
+const placed = { "placement/db-2.0.0000000a": { wanted: "running", workload: "db-2", slot: "0", origin } };
+
+it.each([
+  ["notes._app.pages", { fullName: "notes/pages" }, "notes/pages"],
+  ["db-2.0.data", {}, "notes/db.0.data"],
+  ["scratch", {}, "scratch"],
+])("an agent that does not leave with the volume %s gives its name", async (id, fields, name) => {
+  const things = { ...placed, [`volume/${id}`]: { wanted: "kept", ...fields } };
+  const folder = { readView: async () => ({ things }) } as never;
+  await expect(refuseWithVolumes({ folder, spell: (command) => command }, "a1")).rejects.toThrow(`has of volume ${name}`);
 });

@@ -9,7 +9,7 @@ import { AgentFault } from "@aether/node/internal/agent/host";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { endWork } from "@aether/node/internal/agent/workloads/resources/end-work";
 import { keptFolderName } from "@aether/node/internal/agent/workloads/runtime/kept-files";
-import { assignmentsOf, volumesOf } from "@aether/node/internal/agent/workloads/tasks/view";
+import { assignmentsOf, nameOfVolumeInView, volumesOf } from "@aether/node/internal/agent/workloads/tasks/view";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { untilInterrupted } from "../../base/terminal/interrupt.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -54,13 +54,17 @@ export const run = hostCommand(async (host, call, shell) => {
   return exit.done;
 });
 
-async function refuseWithVolumes(host: AgentHost, node: string): Promise<void> {
+export async function refuseWithVolumes(host: Pick<AgentHost, "folder" | "spell">, node: string): Promise<void> {
   const view = await host.folder.readView().catch(() => null);
-  const [id] =
-    [...(view === null ? [] : volumesOf(view))].find(([, order]) => order.wanted === "kept" && takesRoomOn(order, node)) ?? [];
-  if (id === undefined) return;
+  if (view === null) return;
+  const held = [...volumesOf(view)].find(([, order]) => order.wanted === "kept" && takesRoomOn(order, node));
+  if (held === undefined) return;
   const hint = `see aether volume list; to leave anyway, which keeps the files on this host: ${host.spell("aether agent leave --force")}`;
-  throw new Failure(exit.rejected, `the cluster would lose the data that ${node} has of volume ${id}`, hint);
+  throw new Failure(
+    exit.rejected,
+    `the cluster would lose the data that ${node} has of volume ${nameOfVolumeInView(view, ...held)}`,
+    hint,
+  );
 }
 
 /** Leaving deletes the tasks' folders. Only the cluster knows which root disks are temporary, and a drain removes those. */

@@ -14,34 +14,44 @@ import { agents } from "../../cluster/agent/state.ts";
 import { addedAgents } from "../../maintenance/node-scaling/state.ts";
 import { explainSupply } from "../../scheduling/demand/explain.ts";
 import { awaitsMachine } from "../../workloads/auction/reasons.ts";
+import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 
 export const crashesMax = 2;
 /** An instance that is refused this many times fails the release. Each try is on another node, if there are enough. */
 const refusalsMax = 3;
 
+/** Why a candidate fails, and the placement that the reason is about. */
+export interface Fault {
+  readonly reason: string;
+  readonly placement?: Placement | undefined;
+}
+
+/** `predicate` follows the instance's name. */
+const blame = (placement: Placement, predicate: string): Fault => ({ reason: `${nameOf(placement)} ${predicate}`, placement });
+
 /** Why the candidate has failed at once, without a deadline; undefined if it has not. */
-export function brokenBy({ placements, mayComplete }: Side, { requestedAt }: DeploymentRow): string | undefined {
+export function brokenBy(world: World, { placements, mayComplete }: Side, { requestedAt }: DeploymentRow): Fault | undefined {
   // Placements from before this deployment was requested are not held against it.
   const own = placements.filter(({ row }) => row.placed.at >= requestedAt);
   const crashed = own.find(({ row }) => (row.report?.state.restarts ?? 0) >= crashesMax);
   if (crashed !== undefined) {
-    const why = statusText(crashed);
-    return `${nameOf(crashed)} ${why.startsWith("its health check") ? "was restarted" : "crashed"} twice: ${why}`;
+    const why = statusText(world, crashed);
+    return blame(crashed, `${why.startsWith("its health check") ? "was restarted" : "crashed"} twice: ${why}`);
   }
   const ended = own.find(
     ({ row }) => row.stop === null && (row.ended === "failed" || (row.ended === "succeeded" && mayComplete !== true)),
   );
-  if (ended !== undefined) return `${nameOf(ended)} has ended: ${statusText(ended)}`;
+  if (ended !== undefined) return blame(ended, `has ended: ${statusText(world, ended)}`);
   const [refused] =
     [...Map.groupBy(own, ({ row }) => row.slot).values()].find(
       (all) => all.length >= refusalsMax && all.every(({ row }) => row.ended === "refused"),
     ) ?? [];
-  return refused && `${nameOf(refused)} could not be started: ${statusText(refused)}`;
+  return refused && blame(refused, `could not be started: ${statusText(world, refused)}`);
 }
 
 /** Why an instance's earlier attempts to start have failed, until an attempt runs. Undefined if there is no such instance. */
-export function describeFailedStart({ placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+export function describeFailedStart(world: World, { placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
   const own = placements.filter(({ row }) => row.placed.at >= requestedAt).toSorted((a, b) => a.row.serial - b.row.serial);
   for (const attempts of Map.groupBy(own, ({ row }) => row.slot).values()) {
     const refused = attempts.filter(({ row }) => row.ended === "refused");
@@ -50,7 +60,7 @@ export function describeFailedStart({ placements }: Side, { requestedAt }: Deplo
       ({ row }) => row.ended !== "refused" && (row.report?.state.phase ?? "starting") !== "starting",
     );
     if (last !== undefined && !hasStarted)
-      return `${nameOf(last)} could not be started (attempt ${refused.length} of ${refusalsMax}): ${statusText(last)}`;
+      return `${nameOf(last)} could not be started (attempt ${refused.length} of ${refusalsMax}): ${statusText(world, last)}`;
   }
   return undefined;
 }
@@ -59,25 +69,30 @@ export function describeFailedStart({ placements }: Side, { requestedAt }: Deplo
  * Why a careful update has failed at the first crash; undefined if it has not. A second crash might come only after the next instance is
  * replaced. Once no ready instance of the stable release is left to protect, the usual limit holds.
  */
-export function firstCrash(stable: Side, { placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+export function firstCrash(world: World, stable: Side, { placements }: Side, { requestedAt }: DeploymentRow): Fault | undefined {
   if (stable.ready.length === 0) return undefined;
   const crashed = placements.find(({ row }) => row.placed.at >= requestedAt && (row.report?.state.restarts ?? 0) > 0);
   if (crashed === undefined) return undefined;
-  const why = statusText(crashed);
-  return `${nameOf(crashed)} ${why.startsWith("its health check") ? "was restarted" : "crashed"}: ${why}`;
+  const why = statusText(world, crashed);
+  return blame(crashed, `${why.startsWith("its health check") ? "was restarted" : "crashed"}: ${why}`);
 }
 
-/** The time at which the deployment fails if nothing changes, and the reason to record then. */
+/** The time at which the deployment fails if nothing changes, and the fault to record then. */
 export interface Deadline {
   readonly at: number;
-  readonly reason: () => string;
+  readonly fault: () => Fault;
 }
 
 /**
  * The deadline of a candidate that has traffic and no ready instance. It waits one evaluation interval, so that a killed instance can come
  * back. Instances that an order has taken down get as long as a start may take, which after scaling to 0 begins at `scaledAt`.
  */
-export function outageDeadline({ ready, size, placements }: Side, row: DeploymentRow, scaledAt = 0): Deadline | undefined {
+export function outageDeadline(
+  world: World,
+  { ready, size, placements }: Side,
+  row: DeploymentRow,
+  scaledAt = 0,
+): Deadline | undefined {
   if (ready.length > 0 || size === 0 || row.split === null) return undefined;
   const { evaluateMs, startMs } = row.rollout;
   // An instance that fails its readiness check stays in its phase, so only its last receipt says since when.
@@ -86,7 +101,8 @@ export function outageDeadline({ ready, size, placements }: Side, row: Deploymen
   const interruptedAt = row.stage?.interruptedAt;
   const at = interruptedAt === undefined ? downSince + evaluateMs : Math.max(downSince, interruptedAt, scaledAt) + startMs;
   const last = placements.find((each) => isActive(each.row));
-  return { at, reason: () => `no instance is healthy${last === undefined ? "" : `; ${nameOf(last)}: ${statusText(last)}`}` };
+  const detail = (): string => (last === undefined ? "" : `; ${nameOf(last)}: ${statusText(world, last)}`);
+  return { at, fault: () => ({ reason: `no instance is healthy${detail()}`, placement: last }) };
 }
 
 /**
@@ -98,14 +114,15 @@ export function firstHoldDeadline(world: World, side: Side, row: DeploymentRow, 
   if (row.state !== "holding" || side.ready.length > 0 || side.size === 0) return undefined;
   const { deadlineMs } = row.rollout;
   const at = Math.max(row.since, scaledAt, ...side.placements.map((each) => each.at)) + deadlineMs;
-  return { at, reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}` };
+  return { at, fault: () => describeStall(world, side, deadlineMs, now) };
 }
 
 /** The deadline of an instance that fails its readiness check. That causes no restart to count, so it gets as long as a start may take. */
-export function unreadyDeadline({ placements }: Side, { rollout }: DeploymentRow): Deadline | undefined {
+export function unreadyDeadline(world: World, { placements }: Side, { rollout }: DeploymentRow): Deadline | undefined {
   const [first] = placements.filter(({ row }) => isActive(row) && isUnready(row)).toSorted((a, b) => a.at - b.at);
-  const reason = (one: Placement): string => `${nameOf(one)} was not ready for ${rollout.startMs / 1_000} s: ${statusText(one)}`;
-  return first && { at: first.at + rollout.startMs, reason: () => reason(first) };
+  const fault = (one: Placement): Fault =>
+    blame(one, `was not ready for ${rollout.startMs / 1_000} s: ${statusText(world, one)}`);
+  return first && { at: first.at + rollout.startMs, fault: () => fault(first) };
 }
 
 /** One for each instance that has its node, and is not ready yet. */
@@ -115,8 +132,11 @@ export function startDeadlines(world: World, side: Side, row: DeploymentRow): re
     .filter((each) => isActive(each.row) && !isReady(world, each))
     .map((each) => ({
       at: Math.max(row.since, each.row.placed.at) + startMs,
-      reason: () =>
-        `${nameOf(each)} was not healthy within ${startMs / 1_000} s: ${explainAwaitedDisk(world, each.row) ?? latenessText(each)}`,
+      fault: () =>
+        blame(
+          each,
+          `was not healthy within ${startMs / 1_000} s: ${explainAwaitedDisk(world, each.row) ?? latenessText(world, each)}`,
+        ),
     }));
 }
 
@@ -127,15 +147,20 @@ export function preparationDeadline(world: World, side: Side, row: DeploymentRow
   // An instance that is replaced in place gets no placement while its node cannot load the release.
   const unloaded = world.by(successors, "workload", side.workload).flatMap(({ id, row: { node, report } }) => {
     if (report === null || report.fault === null) return [];
-    if (report.isFinal) return { at: row.since, reason: () => `${id} runs on: ${report.fault}` };
-    return { at: row.since + startMs, reason: () => `${node} could not load ${id}: ${report.fault}` };
+    if (report.isFinal) return { at: row.since, fault: () => ({ reason: `${id} runs on: ${report.fault}` }) };
+    return { at: row.since + startMs, fault: () => ({ reason: `${node} could not load ${id}: ${report.fault}` }) };
   });
   const stalled = {
     at: Math.max(stalledAt(side, row), awaitedMachineAt(world, side, now) + deadlineMs),
-    reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}`,
+    fault: () => describeStall(world, side, deadlineMs, now),
   };
   return [...late, ...unloaded].reduce((first, each) => (each.at < first.at ? each : first), stalled);
 }
+
+const describeStall = (world: World, side: Side, deadlineMs: number, now: number): Fault => ({
+  reason: `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}`,
+  placement: listHindered(world, side)[0],
+});
 
 /** When the last machine came that a pool has added for the side, or `now` while one is starting. Its time is not the release's fault. */
 function awaitedMachineAt(world: World, side: Side, now: number): number {
@@ -148,9 +173,9 @@ function awaitedMachineAt(world: World, side: Side, now: number): number {
 export const uncheckedText = "its health check has not passed";
 
 /** The exit in the report of an instance that runs is that of an earlier run, which the agent may have ended for failing this check. */
-function latenessText(placement: Placement): string {
+function latenessText(world: World, placement: Placement): string {
   const state = placement.row.report?.state;
-  return state?.phase === "running" && state.message === "" ? uncheckedText : statusText(placement);
+  return state?.phase === "running" && state.message === "" ? uncheckedText : statusText(world, placement);
 }
 
 /** When the side has made no progress for too long. The last instance to become ready must first run for `healthyMs`. */
@@ -189,7 +214,7 @@ export function findBlocker(world: World, side: Side, now: number): string | und
   const floor = [...(plan?.holds.values() ?? [])].find(({ by }) => by === "min-available");
   if (waiting !== undefined) return `it waits for a node: ${waiting}${floor === undefined ? "" : `; ${floor.why}`}`;
   if (unhealthy !== undefined)
-    return `${nameOf(unhealthy)}: ${explainAwaitedDisk(world, unhealthy.row) ?? statusText(unhealthy)}`;
+    return `${nameOf(unhealthy)}: ${explainAwaitedDisk(world, unhealthy.row) ?? statusText(world, unhealthy)}`;
   const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(row));
   return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;
 }
@@ -207,10 +232,11 @@ export function isPreparedByNodes(world: World, side: Side): boolean {
 export const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;
 
 /** Why an instance is not well, from its node's last report. */
-export function statusText({ row: { report } }: Placement): string {
+export function statusText(world: World, { row }: Placement): string {
+  const { report } = row;
   if (report === null) return "its node has not reported";
   const { message, exit, phase } = report.state;
-  if (message !== "") return message.replace(/; it restarts after .*/, "");
+  if (message !== "") return quoteNode(world, row, message).replace(/; it restarts after .*/, "");
   if (exit === null) return phase === "running" ? uncheckedText : `it is ${phase}`;
   if (exit.oom) return "out of memory";
   return exit.signal === null ? `exit code ${exit.code ?? "unknown"}` : `killed by ${exit.signal}`;

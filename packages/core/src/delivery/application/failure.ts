@@ -22,16 +22,16 @@ export function findServiceFailure(world: World, sides: readonly Side[]): Servic
     const shown = failing.find(({ row }) => row.lastLines !== undefined) ?? failing[0];
     if (shown === undefined) continue;
     const lastLines = showLastLines([shown]);
-    const reason = `${nameOf(shown)} ${describeFailure(shown)}: ${statusText(shown)}`;
+    const reason = `${nameOf(shown)} ${describeFailure(world, shown)}: ${statusText(world, shown)}`;
     return { reason, ...(lastLines && { lastLines }) };
   }
   return undefined;
 }
 
-function describeFailure(placement: Placement): string {
+function describeFailure(world: World, placement: Placement): string {
   if (hasGivenUp(placement)) return "has failed";
   // After its crashes an instance may wait for a service that it uses. That wait is no cause of a crash.
-  return statusText(placement).startsWith("it waits ") ? "has crashed, and cannot start again" : "keeps crashing";
+  return statusText(world, placement).startsWith("it waits ") ? "has crashed, and cannot start again" : "keeps crashing";
 }
 
 const hasGivenUp = ({ row }: Placement): boolean => row.ended === "failed" && row.stop === null && !row.retired;
@@ -57,5 +57,5 @@ export function findDeploymentLines(world: World, { id, row }: Deployment): Last
   const own = owners
     .flatMap((owner) => world.by(placements, "workload", owner))
     .filter(({ row: { placed } }) => placed.at >= row.requestedAt && placed.at <= takenBackAt);
-  return showLastLines(own, row.reason);
+  return showLastLines(own, row.failedPlacement);
 }

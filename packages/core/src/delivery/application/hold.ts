@@ -11,9 +11,9 @@ import { computeSides, type Sides } from "./sides.ts";
 import { services, type Service } from "./state.ts";
 
 /** Whether the next verdict, or a deadline of its instances, may still roll the service's deployment back. */
-export function mayStillFail({ deployment, stable, candidate }: Sides): boolean {
+export function mayStillFail(world: World, { deployment, stable, candidate }: Sides): boolean {
   if (deployment === undefined || candidate === undefined) return false;
-  const hasUnreadyInstance = stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined;
+  const hasUnreadyInstance = stable !== undefined && unreadyDeadline(world, candidate, deployment.row) !== undefined;
   const isDown = candidate.ready.length === 0 && candidate.size > 0;
   return hasUnreadyInstance || isDown || isInDoubt(deployment.row);
 }
@@ -48,5 +48,5 @@ export const waitsForSiblings = (world: World, deployment: Deployment): boolean 
 function isReadyToComplete(world: World, { id, row }: Deployment): boolean {
   if (phaseOf(row) !== "holding") return row.state === "draining" || row.state === "completed";
   const service = world.get(services, serviceOf(id));
-  return service === undefined || (service.row.order?.kind !== "start" && !mayStillFail(computeSides(world, service)));
+  return service === undefined || (service.row.order?.kind !== "start" && !mayStillFail(world, computeSides(world, service)));
 }

@@ -54,7 +54,7 @@ function describeInstance(
     return { stage: "pending", text: `still has release ${from.release.number}${turn}` };
   }
   if (!isReady(world, current)) {
-    if (hasFailedOnce(row)) return { stage: "failing", text: `is not ready with ${target}: ${statusText(current)}` };
+    if (hasFailedOnce(row)) return { stage: "failing", text: `is not ready with ${target}: ${statusText(world, current)}` };
     return { stage: "starting", text: `is starting with ${target}` };
   }
   // A placement that a rollback has carried over was never replaced.

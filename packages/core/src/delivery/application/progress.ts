@@ -23,7 +23,9 @@ import {
   stalledAt,
   startDeadlines,
   unreadyDeadline,
+  type Fault,
 } from "./candidate-health.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isUntried, mayStillFail, trialEnd, waitsForSiblings } from "./hold.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
 import { interruptStage } from "./stage-start.ts";
@@ -87,14 +89,25 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
   const outage =
     sides.stable === undefined
       ? firstHoldDeadline(world, candidate, row, now, service.row.scaled?.at)
-      : (outageDeadline(candidate, row, service.row.scaled?.at) ?? unreadyDeadline(candidate, row));
-  const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(sides.stable, candidate, row) : undefined;
+      : (outageDeadline(world, candidate, row, service.row.scaled?.at) ?? unreadyDeadline(world, candidate, row));
+  const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(world, sides.stable, candidate, row) : undefined;
   // A service that is started in its hold has no ready instance yet, so each instance gets as long as a start may take.
   const isStarting = row.state === "holding" && service.row.order?.kind === "start";
   const deadlines = isStarting ? startDeadlines(world, candidate, row) : [outage];
   const missed = deadlines.find((deadline) => deadline !== undefined && isDue(deadline.at));
-  const reason = routesFault ?? brokenBy(candidate, row) ?? crash ?? missed?.reason();
-  return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
+  const fault =
+    routesFault === undefined ? (brokenBy(world, candidate, row) ?? crash ?? missed?.fault()) : { reason: routesFault };
+  return fault && [rollBackFor(world, deployment, "candidate-failed", fault)];
+}
+
+function rollBackFor(
+  world: World,
+  deployment: Deployment,
+  trigger: "candidate-failed" | "deadline-passed",
+  { reason, placement }: Fault,
+) {
+  const isRecorded = placement !== undefined && supports(world, "failedPlacements");
+  return advance(deployment, trigger, "rolling-back", { reason, ...(isRecorded && { failedPlacement: placement.id }) });
 }
 
 const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: Side) => Next>>> = {
@@ -111,8 +124,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
       const reason = `${candidate.ready.slice(0, 5).map(nameOf).join(", ")} has passed, and a person must approve the rest`;
       return [advance(deployment, "candidate-ready", "waiting", { waitsFor: "gate", reason })];
     }
-    const { at, reason } = preparationDeadline(world, candidate, row, now);
-    return isDue(at) ? [advance(deployment, "deadline-passed", "rolling-back", { reason: reason() })] : undefined;
+    const { at, fault } = preparationDeadline(world, candidate, row, now);
+    return isDue(at) ? [rollBackFor(world, deployment, "deadline-passed", fault())] : undefined;
   },
 
   shifting(s) {
@@ -147,7 +160,7 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   },
 
   holding({ world, service, sides, deployment, isDue }) {
-    if (isUntried(world, service, deployment.row) || mayStillFail(sides)) return undefined;
+    if (isUntried(world, service, deployment.row) || mayStillFail(world, sides)) return undefined;
     const endsAt = Math.max(holdEnd(deployment.row), siblingsHoldEnd(world, deployment), trialEnd(world, deployment));
     return !waitsForSiblings(world, deployment) && isDue(endsAt)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")

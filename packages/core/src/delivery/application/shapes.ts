@@ -144,6 +144,8 @@ export const DeploymentShown = named(
     isPreparedByNodes: Schema.optionalKey(Schema.Literal(true)),
     /** If it was taken back: of an instance or a job that has failed, for as long as the cluster has that placement. */
     lastLines: Schema.optionalKey(LastLinesShown),
+    /** The id of the placement whose failure has begun its rollback. */
+    failedPlacement: Schema.optionalKey(Text),
     /** The id of the job whose failure or stop has cancelled it, until that job runs again. */
     cancelledByJob: Schema.optionalKey(Text),
     /** It is queued until a stopped service or instance is started. `reason` says which. */

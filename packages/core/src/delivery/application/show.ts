@@ -167,7 +167,7 @@ export function summarise(world: World, service: Service, { id, row }: Deploymen
 }
 
 export function showDeployment(world: World, service: Service, deployment: Deployment, now: number): DeploymentShown {
-  const { state, timeline, suspension } = deployment.row;
+  const { state, timeline, suspension, failedPlacement } = deployment.row;
   const sides = computeSides(world, service);
   // The service's sides are this deployment's only while it is the active one, and until its candidate has become the stable side.
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
@@ -195,6 +195,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     rollsBackAt: rollsBackAt ?? null,
     ...(isHindered && isPreparedByNodes(world, candidate) && { isPreparedByNodes: true }),
     ...(lastLines && { lastLines }),
+    ...(failedPlacement !== undefined && { failedPlacement }),
     ...(job && { cancelledByJob: job.id }),
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
@@ -203,7 +204,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
 
 function explainPreparation(world: World, candidate: Side, { row }: Deployment, now: number): string {
   const progress = preparationText(world, candidate, now);
-  const failedStart = describeFailedStart(candidate, row);
+  const failedStart = describeFailedStart(world, candidate, row);
   return failedStart === undefined ? progress : `${progress}; ${failedStart}`;
 }
 

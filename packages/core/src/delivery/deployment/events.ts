@@ -37,6 +37,8 @@ export const DeploymentAdvanced = defineEvent({
     /** Set with the trigger `started`: the stable release that the deployment replaces. */
     from: Schema.optionalKey(ReleaseNumber),
     reason: text(reasonCharsMax),
+    /** The id of the placement whose failure begins this rollback. Feature level 9. */
+    failedPlacement: Schema.optionalKey(text(200)),
   },
 });
 

@@ -68,6 +68,8 @@ export interface DeploymentRow extends Omit<typeof DeploymentRequested.Type, "ty
   readonly suspension?: Suspension;
   /** Why it waits, or why it did not complete. */
   readonly reason: string;
+  /** The placement that `reason` is about, if its failure has begun a rollback. */
+  readonly failedPlacement?: string;
   /** The newest entries. */
   readonly timeline: readonly TimelineEntry[];
 }
@@ -131,7 +133,7 @@ export function ignoresSingleClient({ cause, rollout, suspension }: DeploymentRo
 /** Whether a suspension keeps `split` from the candidate. */
 export const isWithheld = ({ suspension }: DeploymentRow): boolean => suspension !== undefined && suspension.phase !== "ended";
 
-type Details = Partial<Pick<typeof DeploymentAdvanced.Type, "step" | "waitsFor" | "from" | "reason">>;
+type Details = Partial<Pick<typeof DeploymentAdvanced.Type, "step" | "waitsFor" | "from" | "reason" | "failedPlacement">>;
 
 /** The event that moves a deployment to `state`. Throws if the transition table does not allow that trigger to lead there. */
 export function advance({ id, row }: Deployment, trigger: Trigger, state: State, { reason = "", ...details }: Details = {}) {
@@ -216,6 +218,7 @@ function advanced(row: DeploymentRow, event: typeof DeploymentAdvanced.Type, con
     stage: stageAfter(row, event, context),
     // A finished rollback keeps the reason for which it began.
     reason: state === "rolled-back" ? row.reason : event.reason,
+    ...(event.failedPlacement !== undefined && { failedPlacement: event.failedPlacement }),
     ...suspensionFields(row, event, context),
   };
 }

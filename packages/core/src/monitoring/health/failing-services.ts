@@ -16,6 +16,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 import type { World } from "../../kernel/world.ts";
 import { isDown, traceWork } from "../../scheduling/workload/trace.ts";
+import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { isActive, isUnready, placements } from "../../workloads/placement/state.ts";
@@ -84,7 +85,7 @@ function describeDown(world: World, { id, outlook, why }: Outage): string {
   const [instance] = listActive(world, id);
   if (outlook !== "starting" || instance === undefined) return `is down: ${why}`;
   const obstacle = explainAwaitedDisk(world, instance.row);
-  const progress = obstacle ?? (instance.row.report?.state.message || why);
+  const progress = obstacle ?? (quoteNode(world, instance.row) || why);
   const isHindered = obstacle !== undefined || isUnready(instance.row);
   return isHindered ? `is down: ${progress}` : `is down, and is starting by itself: ${progress}`;
 }

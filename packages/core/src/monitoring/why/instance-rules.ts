@@ -101,7 +101,7 @@ export function explainInstance(workload: Workload, placement: Placement, inquir
   const failed = state !== undefined && isFailure(state) ? state : lastFailure;
   if (failed === undefined || row.report === null) return undefined;
 
-  const message = statusText({ ...placement, row: { ...row, report: { ...row.report, state: failed } } });
+  const message = statusText(inquiry.world, { ...placement, row: { ...row, report: { ...row.report, state: failed } } });
   const template = templateAt(workload.row, row.revision) ?? workload.row.spec.template;
   const { text, gravity } = describeState(inquiry, placement, course);
   const symptom = link(

@@ -2,6 +2,8 @@
 import { ServiceOrderBegun, ServiceOrderQueued, ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { ServiceSlotsStopped } from "../../delivery/application/events.ts";
 import { uncheckedText } from "../../delivery/application/candidate-health.ts";
+import { quoteNode } from "../../storage/volume/lacks.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import { findDeploymentLines } from "../../delivery/application/failure.ts";
 import { findCancellingJob, findJobGate } from "../../delivery/application/job-gate.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
@@ -199,12 +201,15 @@ function findLastGoodStart({ id, row }: Deployment, { world }: Inquiry): number 
 }
 
 /** An instance that has just been restarted says nothing of what was wrong before. The log has it. */
-function findLastFailure({ id, row }: Deployment, untilAt: number, { history }: Inquiry): Link | undefined {
+function findLastFailure({ id, row }: Deployment, untilAt: number, { world, history }: Inquiry): Link | undefined {
   const report = history
     .of(workTopic(workloadName(serviceOf(id), row.release)), PlacementReported)
     .filter(({ at, event }) => at >= row.requestedAt && at <= untilAt && row.reason.startsWith(event.id.replace(/\.[^.]+$/, " ")))
     .find(({ event: { state } }) => isFailure(state) && state.message !== "");
-  return report && link(`placement/${report.event.id}`, report.event.state.message.replace(/; it restarts after .*/, ""), report);
+  if (report === undefined) return undefined;
+  const message = report.event.state.message.replace(/; it restarts after .*/, "");
+  const placement = world.get(placements, report.event.id)?.row;
+  return link(`placement/${report.event.id}`, placement === undefined ? message : quoteNode(world, placement, message), report);
 }
 
 const failingRequests: Rule<Subject> = ({ service, sides }, inquiry) => {

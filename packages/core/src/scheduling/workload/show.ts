@@ -13,8 +13,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { findingsField } from "../../cluster/findings/findings-field.ts";
 import { auctionId } from "../../workloads/auction/events.ts";
-import { listUsedVolumes, nameVolumesIn } from "../../storage/volume/lacks.ts";
-import { volumeIdOf } from "../../workloads/spec/storage.ts";
+import { listUsedVolumes, nameVolumesIn, quoteNode } from "../../storage/volume/lacks.ts";
 import { Tallies, tallyText } from "../../workloads/auction/reasons.ts";
 import { auctions } from "../../workloads/auction/state.ts";
 import { describeFence } from "../../workloads/placement/fence-progress.ts";
@@ -311,16 +310,8 @@ function derivePlacementState(world: World, row: PlacementRow): PlacementState {
  */
 function chooseMessage(world: World, placement: Placement, state: PlacementState): string {
   const { row } = placement;
-  const reported = explainAwaitedDisk(world, row) ?? reportedText(world, row);
+  const reported = explainAwaitedDisk(world, row) ?? quoteNode(world, row);
   return nodeText(world, row, state) || stopText(row) || reported || successorText(world, placement);
-}
-
-function reportedText(world: World, { workload, slot, report }: PlacementRow): string {
-  const message = report?.state.message ?? "";
-  if (message === "") return "";
-  const entries = world.get(workloads, workload)?.row.spec.template.volumes ?? [];
-  const volumeIds = entries.map((entry) => volumeIdOf(workload, slot, entry));
-  return nameVolumesIn(world, message, volumeIds);
 }
 
 function nodeText(world: World, { node, ended }: PlacementRow, state: PlacementState): string {

@@ -15,7 +15,8 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { VolumeJobEnded } from "../job/events.ts";
-import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
+import { backupsListedMax, snapshotsMax, faultCharsMax } from "../job/limits.ts";
+import { nameVolumesIn } from "../volume/lacks.ts";
 import type { Backup, Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
 import { disksOf, isMachineJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { sharedRepository } from "../job/repository-names.ts";
@@ -63,7 +64,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
   const fault = findMissingFault(world, job, fromNode);
   if (fault !== undefined) return { fault };
-  const known = withFailedDump(withUnopenedBackups(world, job, fromNode));
+  const known = withVolumeNames(world, job, withFailedDump(withUnopenedBackups(world, job, fromNode)));
   const reported = supports(world, "volumeTimelines") ? known : withoutNewFields(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
@@ -73,6 +74,12 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
   // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
   const backups = inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now).slice(-backupsListedMax);
   return { ...outcome, backups, ...(outcome.foreign && { foreign: outcome.foreign.slice(-backupsListedMax) }) };
+}
+
+/** A node has the name of the job's first volume only, and its drivers have none. */
+function withVolumeNames(world: World, job: VolumeJobRow, outcome: Outcome): Outcome {
+  if (outcome.fault === undefined) return outcome;
+  return { ...outcome, fault: nameVolumesIn(world, outcome.fault, disksOf(job)).slice(0, faultCharsMax).toWellFormed() };
 }
 
 /** An agent may go on after a failed dump, and only warn. Its job fails all the same. */

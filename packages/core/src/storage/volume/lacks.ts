@@ -1,9 +1,11 @@
 /** What nodes say of a volume's data. No row has it: only a node knows that its disk is empty, as after it has got a new machine. */
 import type { World } from "../../kernel/world.ts";
 import type { Reason } from "../../workloads/auction/reasons.ts";
-import { missingDataLack, otherDataLack } from "../../workloads/bid/protocol.ts";
+import { missingDataLack } from "../../workloads/bid/protocol.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
+import type { PlacementRow } from "../../workloads/placement/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { volumeIdOf } from "../../workloads/spec/storage.ts";
 
@@ -11,12 +13,34 @@ import { volumeIdOf } from "../../workloads/spec/storage.ts";
 export const findMissingVolume = (world: World, workload: Workload, reasons: readonly Reason[]): string | undefined =>
   listUsedVolumes(world, workload).find((id) => reasons.some(({ detail }) => detail?.includes(missingDataLack(id))));
 
-/** A text that quotes a node, with the name of each of these volumes in place of its id. */
+/** A text that quotes a node, with the name of each of these volumes in place of its id. An id within a path or a longer name stays. */
 export function nameVolumesIn(world: World, text: string, ids: readonly string[]): string {
-  let named = text;
-  for (const id of ids)
-    for (const lack of [missingDataLack, otherDataLack]) named = named.replace(lack(id), () => lack(nameOfVolume(world, id)));
-  return named;
+  return text.replaceAll(/[\w./@=-]+/g, (word) => {
+    const id = word.endsWith(".") ? word.slice(0, -1) : word;
+    return ids.includes(id) ? nameOfVolume(world, id) + word.slice(id.length) : word;
+  });
+}
+
+/** What a node says of a placement, by default in its last report. */
+export function quoteNode(world: World, { workload, slot, report }: PlacementRow, message = report?.state.message ?? ""): string {
+  if (message === "") return "";
+  const entries = world.get(workloads, workload)?.row.spec.template.volumes ?? [];
+  const volumeIds = entries.map((entry) => volumeIdOf(workload, slot, entry));
+  return nameVolumesIn(world, message, volumeIds);
+}
+
+/** An auction's event for readers. It quotes the nodes which have not bid. */
+export function nameVolumesInAuction<Event extends { readonly id: string; readonly others?: unknown }>(
+  world: World,
+  event: Event,
+): Event {
+  const workload = world.get(workloads, event.id);
+  if (workload === undefined || event.others === undefined) return event;
+  const ids = listUsedVolumes(world, workload);
+  const others = (event.others as readonly Reason[]).map((tally) =>
+    tally.detail === undefined ? tally : { ...tally, detail: nameVolumesIn(world, tally.detail, ids) },
+  );
+  return { ...event, others };
 }
 
 /** The ids of its own volumes, and of those that it reads. */

@@ -4,6 +4,7 @@ import type { NounView } from "../../kernel/view.ts";
 import { ReportVolume } from "./commands.ts";
 import type { Holders, VolumeOrder } from "./order.ts";
 import type { VolumeRow } from "./row.ts";
+import { joinFullName } from "../../workloads/names/names.ts";
 import { storageOf } from "../../workloads/spec/storage.ts";
 import { volumesInView } from "./view-key.ts";
 import { listObsoleteHolders } from "./replicas.ts";
@@ -12,7 +13,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   key: volumesInView,
   to: { index: "view" },
   render: (row, level, world): VolumeOrder => {
-    const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd } = row;
+    const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd, keptFor, shortName } = row;
     const hasHolders = replica !== null || promoted !== null || leftovers.length > 0 || drbd !== undefined;
     const hasStandby = replica?.standbySince !== undefined;
     const obsoleteOn = listObsoleteHolders(world, row);
@@ -31,6 +32,9 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
       processPaths: row.processPaths ?? null,
       ...(row.shortName !== undefined && { hasSeveralUsers: true }),
+      ...(levelSupports(level, "volumeNames") &&
+        keptFor !== undefined &&
+        shortName !== undefined && { fullName: joinFullName(keptFor, shortName) }),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),

@@ -18,13 +18,12 @@ export const LastLinesShown = named(
 );
 export type LastLinesShown = typeof LastLinesShown.Type;
 
-/** The lines of the instance that `reason` names, or else those of the newest placement that has any. */
-export function showLastLines(all: readonly Placement[], reason = ""): LastLinesShown | undefined {
-  const words = new Set(reason.split(/[\s:;]/));
+/** The lines of the placement with the id `preferred`, or else those of the newest placement that has any. */
+export function showLastLines(all: readonly Placement[], preferred?: string): LastLinesShown | undefined {
   const found = all
     .toSorted((a, b) => b.row.placed.index - a.row.placed.index)
     .flatMap(({ id, row: { workload, slot, lastLines } }) =>
       lastLines === undefined ? [] : { instance: `${workload}.${slot}`, workload, placement: id, lines: lastLines.lines },
     );
-  return found.find(({ instance }) => words.has(instance)) ?? found[0];
+  return found.find(({ placement }) => placement === preferred) ?? found[0];
 }

@@ -1,8 +1,10 @@
 /** A node knows a volume only by its id. People get its name. */
 import { workloadConditions } from "@aether/core/internal/scheduling/workload/conditions";
 import { snapshotOverflowed } from "@aether/core/internal/storage/volume/fault";
+import { nameVolumesInAuction } from "@aether/core/internal/storage/volume/lacks";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { beforeEach, expect, it } from "vitest";
 import { withDatabase } from "../alerts/testing/watched-site.ts";
@@ -57,4 +59,29 @@ it("a volume that its node cannot delete has the cause beside its name, also in 
   const shown = { fullName: "shop/db.0.data", fault: `on ${node}, EPERM: operation not permitted` };
   expect(showVolume(site.world, site.world.get(volumes, "db.0.data")!, site.clock.now())).toMatchObject(shown);
   expect(site.show("db").volumes).toMatchObject([shown]);
+});
+
+it("any words of a node get the volume's name, but a path on the node keeps the id", async () => {
+  await site.fail("db", {
+    phase: "restarting",
+    message: "DRBD lacks writes of db.0.data. See /data/db.0.data and aether.db.0.data",
+  });
+  const named = "DRBD lacks writes of shop/db.0.data. See /data/db.0.data and aether.db.0.data";
+  expect(site.show("db").instances[0]?.message).toBe(named);
+  expect(await site.chain("shop/db")).toContain(named);
+});
+
+it("a rollback quotes the fault of a start with the volume's name, and records the placement", async () => {
+  site.reportOf = ({ row }) =>
+    row.workload === "db" && row.revision === 2 ? { phase: "restarting", restarts: 2, message: lack } : {};
+  await site.deploy(withDatabase.replace('command = ["db"]', 'command = ["other"]'));
+  await site.pass(60_000);
+  const { reason, failedPlacement = "" } = site.deployment("db.2");
+  expect(reason).toContain(namedLack);
+  expect(site.world.get(placements, failedPlacement)?.row).toMatchObject({ workload: "db", revision: 2 });
+});
+
+it("an auction quotes a node that has not bid with the volume's name", () => {
+  const event = { id: "db", others: [{ reason: "volume", nodes: 1, detail: `a1: ${lack}` }] };
+  expect(nameVolumesInAuction(site.world, event).others[0]?.detail).toBe(`a1: ${namedLack}`);
 });

@@ -1,4 +1,5 @@
 import { showSnapshots } from "@aether/core/internal/storage/backup/sets/routes";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { describe, expect, it } from "vitest";
 import { ask, report } from "./testing/job-market.ts";
@@ -41,6 +42,14 @@ describe("the snapshot of an application", () => {
     expect(orders.filter((order) => order?.policy.before !== undefined)).toHaveLength(2);
     await report(site, site.open("snapshot")[0]!.id, { outcome: { fault: "a disk is full" } });
     expect([site.open("snapshot"), listed(site)]).toEqual([[], []]);
+  });
+
+  it("names a volume that its node's fault quotes by id", async () => {
+    const site = await deployedWithoutRepository();
+    await site.order("SnapshotApplication", "shop", { snapshot });
+    const { id, row } = site.open("snapshot")[0]!;
+    await report(site, id, { outcome: { fault: `the volume ${row.volume} has other copies` } });
+    expect(site.world.get(volumeJobs, id)?.row.outcome.fault).toMatch(/^the volume shop\/\S+ has other copies$/);
   });
 
   it("is restored while all instances are stopped, and that can be undone", async () => {

@@ -5,6 +5,7 @@ import { reject } from "@aether/core/internal/kernel/command";
 import { rebalanceRoutes } from "@aether/core/internal/scheduling/rebalance/routes";
 import { workloadRoutes } from "@aether/core/internal/scheduling/workload/routes";
 import { countStates } from "@aether/core/internal/scheduling/workload/show";
+import { nameVolumesInAuction } from "@aether/core/internal/storage/volume/lacks";
 import { readTurns } from "@aether/store/internal/turns";
 import { planRebalance } from "./rebalance.ts";
 import { readPoint } from "../../cluster/gateway/operations.ts";
@@ -28,7 +29,7 @@ export const auctionHandlers: readonly Handler<WorldParts & AgentParts>[] = [
         const events = entry.events.filter(
           ({ type, n }) => type.startsWith("Auction") && auctionId(entry.index, Number(n)) === id,
         );
-        if (events.length > 0) return { ...entry, events };
+        if (events.length > 0) return { ...entry, events: events.map((event) => nameVolumesInAuction(d.store.world, event)) };
       }
     }
     return reject("not_found", `there is no auction ${id}`, "for IDs, see: aether workload history NAME");

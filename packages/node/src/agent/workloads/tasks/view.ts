@@ -5,6 +5,7 @@ import { artifactsStillNeeded } from "@aether/core/internal/workloads/spec/artif
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { keptImagesInView } from "@aether/core/internal/workloads/pinned-image/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
+import { splitEnding } from "@aether/core/internal/workloads/names/words";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { View } from "../../ports.ts";
@@ -17,6 +18,14 @@ export const placementsOf = (view: View): ReadonlyMap<string, PlacementView> =>
   new Map(placementsInView.entries(view).filter(([id]) => isId(id)));
 export const volumesOf = (view: View): ReadonlyMap<string, VolumeOrder> =>
   new Map(volumesInView.entries(view).filter(([id]) => isId(id)));
+
+/** The volume's one name. The id stays for a standalone volume, and for an instance's volume while its service is not placed here. */
+export function nameOfVolumeInView(view: View, id: string, { fullName }: VolumeOrder): string {
+  if (fullName !== undefined) return fullName;
+  const { name, ending } = splitEnding(id);
+  const origin = assignmentsOf(view).find(({ workload, slot }) => workload === name && ending.startsWith(`.${slot}.`))?.origin;
+  return origin === undefined ? id : `${origin.application}/${origin.service}${ending}`;
+}
 
 export const loadOrdersOf = (view: View): ReadonlyMap<string, LoadOrder> =>
   new Map(successorsInView.entries(view).filter(([id]) => isId(id)));
