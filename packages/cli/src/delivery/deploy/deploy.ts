@@ -32,8 +32,8 @@ import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, lifetimeLines, readCopyFields } from "./copies.ts";
 import { checkRoutePasswords, followUndeployedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
-import { followToConclusion, requireServing, type FinalCheck, type Following } from "./follow.ts";
-import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
+import { followToConclusion, noteUncheckedServing, requireServing, type FinalCheck, type Following } from "./follow.ts";
+import { blueprintText, fileWarnings, buildPreview, omitUnchanged } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
 import { planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
@@ -101,16 +101,11 @@ export const run: Run = async (call, shell) => {
       shell.err(`note: ${missingName} is not in the blueprint, and runs on; to stop it: aether app remove ${missingName}\n`);
     const lines = [...listConversionLines(blueprint), ...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
     if (isDry) {
-      printResult(call, shell, { ...result, preview }, blueprintText(preview) + stakesText(stakes) + lines);
+      printResult(call, shell, { ...result, preview }, blueprintText(omitUnchanged(preview, plan)) + stakesText(stakes) + lines);
       return exit.done;
     }
-    const following = { connection, call, shell };
     const hasPasswords = request.services.some(({ content }) => content.routes.some((route) => "passwordSecret" in route));
-    const services = plan.services.map((service) => service.name);
-    return followPlan(following, result, lines, async (deployments) => {
-      if (hasPasswords) await checkRoutePasswords(following, (shown) => services.includes(shown.name));
-      if (call.switched("wait")) await requireServing(following, services, deployments, call.switched("start-empty"));
-    });
+    return followAndCheck({ connection, call, shell }, result, lines, hasPasswords);
   });
 };
 
@@ -129,6 +124,22 @@ async function previewOffline(
   const words = blueprintText(preview) + [...listConversionLines(blueprint), verdict].join("\n");
   printResult(call, shell, { application: blueprint.name, preview, warnings }, words);
   return exit.done;
+}
+
+async function followAndCheck(
+  following: Following,
+  result: Pick<DeployPlan, "services"> & { readonly application: string },
+  lines: string,
+  hasPasswords: boolean,
+): Promise<number> {
+  const { call } = following;
+  const services = result.services.map((service) => service.name);
+  const code = await followPlan(following, result, lines, async (deployments) => {
+    if (hasPasswords) await checkRoutePasswords(following, (shown) => services.includes(shown.name));
+    if (call.switched("wait")) await requireServing(following, services, deployments, call.switched("start-empty"));
+  });
+  noteUncheckedServing(following, result.application);
+  return code;
 }
 
 async function followPlan(

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { exit, type Failure } from "../../base/terminal/failure.ts";
-import { followToConclusion, requireServing, type Following } from "./follow.ts";
+import { followToConclusion, noteUncheckedServing, requireServing, type Following } from "./follow.ts";
 
 const completed = {
   id: "web.4",
@@ -77,4 +77,15 @@ it("a rollback says that the earlier release serves again, but only if it does",
   expect(await deploy(rolledBack, { ...running, state: "degraded" })).toMatchObject({
     message: "release 4 of web was rolled back",
   });
+});
+
+it("only a deployment that is not waited for tells how to learn whether it serves", () => {
+  const endOf = (...switches: readonly string[]): string => {
+    let stderr = "";
+    const call = { switched: (name: string) => switches.includes(name) };
+    noteUncheckedServing({ call, shell: { err: (text: string) => (stderr += text) } } as unknown as Following, "notes");
+    return stderr;
+  };
+  expect(endOf()).toBe("to learn whether it serves: deploy with --wait, or: aether why notes\n");
+  expect(endOf("wait")).toBe("");
 });

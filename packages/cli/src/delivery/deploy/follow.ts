@@ -220,12 +220,14 @@ async function describeRestored({ api }: Connection, deployment: DeploymentShown
   return [`release ${deployment.from} of ${service.fullName ?? service.name} serves again`];
 }
 
-/** The last log lines of the instance that the deployment's failure reason names. */
+/** The last log lines of the instance for which the deployment has failed. */
 async function lastLines(connection: Connection, deployment: DeploymentShown): Promise<readonly string[]> {
-  const { workload, reason, cancelledByJob: job } = deployment;
+  const { workload, failedPlacement, cancelledByJob: job } = deployment;
   const { instances = [], earlier = [] } = (await orNull(readWorkload(connection.api, job ?? workload))) ?? {};
-  const named = [...instances, ...(job === undefined ? earlier : [])].filter(({ name }) => reason.split(/[\s:;]/).includes(name));
-  const culprit = named.find(({ restarts }) => restarts > 0) ?? named[0];
+  const culprit =
+    job === undefined
+      ? [...instances, ...earlier].find(({ placement }) => placement === (failedPlacement ?? deployment.lastLines?.placement))
+      : instances.find(({ state, restarts }) => state === "failed" || restarts > 0);
   return culprit === undefined ? [] : await logTail(connection, culprit);
 }
 
@@ -257,4 +259,11 @@ export async function requireServing(
   // What lasts is no fault of the application, such as a cluster without an entrance.
   const faults = down.filter(({ outlook }) => outlook !== "lasting");
   failIfDown("it is deployed", faults, rollbackCommand(deployments));
+}
+
+/** The end without `--wait`: a release is complete once its instances are ready, and its requests may fail all the same. */
+export function noteUncheckedServing({ call, shell }: Following, application: string): void {
+  const isChecked = call.switched("wait") && !call.switched("detach");
+  if (!isChecked && call.output !== "json")
+    shell.err(`to learn whether it serves: deploy with --wait, or: aether why ${application}\n`);
 }

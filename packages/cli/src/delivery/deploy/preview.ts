@@ -6,6 +6,7 @@ import { guardTexts } from "@aether/core/internal/delivery/routing/guards";
 import { isHttp, routeText } from "@aether/core/internal/delivery/routing/plan";
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
+import { listUnchanged } from "./text.ts";
 import { previewText, unpinned, type Unpinned } from "../../workloads/workload/preview.ts";
 
 export interface Previewed extends Unpinned {
@@ -25,6 +26,12 @@ export function buildPreview({ tenant, services, jobs = [] }: Blueprint, plan?: 
     return { ...declaredJob(job, spec), sources, routes: [] };
   });
   return [...ofServices, ...ofJobs].map((one) => ({ ...one, spec: { ...one.spec, ...(tenant !== undefined && { tenant }) } }));
+}
+
+/** The services and jobs that the plan changes. */
+export function omitUnchanged(all: readonly Previewed[], plan: Pick<DeployPlan, "services" | "jobs">): readonly Previewed[] {
+  const unchanged = new Set(listUnchanged(plan).map(nameInApplication));
+  return all.filter(({ name }) => !unchanged.has(name));
 }
 
 /** Each part ends with an empty line. */

@@ -10,6 +10,7 @@ import type {
   DeploymentSummary,
   DeployPlan,
   InstanceProgress,
+  JobPlanned,
   ServiceShown,
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
@@ -43,8 +44,22 @@ interface SideRow {
 
 // The plan
 
-/** One entry for each rename, for each deployment that is rolled back to make way, then for each service, then for each job. */
-export function planLines({ services, replaced, renamed = [], jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
+/** The services and jobs that stay as they are. */
+export const listUnchanged = ({
+  services,
+  jobs = [],
+}: Pick<DeployPlan, "services" | "jobs">): readonly (ServicePlan | JobPlanned)[] => [
+  ...services.filter(({ action, total, totalBefore }) => action === "none" && total === totalBefore),
+  ...jobs.filter(({ action }) => action === "none"),
+];
+
+/**
+ * One entry for each rename, for each deployment that is rolled back to make way, then for each service, then for each job. In a dry run,
+ * the unchanged ones share the last line.
+ */
+export function planLines(plan: DeployPlan, isDry: boolean): readonly string[] {
+  const { services, replaced, renamed = [], jobs = [] } = plan;
+  const unchanged = isDry ? listUnchanged(plan) : [];
   const verb = isDry ? "would be" : "is";
   const names = new Map(services.map((service) => [service.name, nameInApplication(service)]));
   const titleInPlan = (deployment: string): string => {
@@ -54,8 +69,9 @@ export function planLines({ services, replaced, renamed = [], jobs = [] }: Deplo
   return [
     ...renamed.map(({ from, to }) => `${from} ${verb} renamed to ${to}`),
     ...replaced.map((id) => `${titleInPlan(id)} ${verb} rolled back`),
-    ...services.map((service) => servicePlanText(service, verb)),
-    ...jobs.map((job) => jobPlanLine(job, verb, titleInPlan)),
+    ...services.filter((service) => !unchanged.includes(service)).map((service) => servicePlanText(service, verb)),
+    ...jobs.filter((job) => !unchanged.includes(job)).map((job) => jobPlanLine(job, verb, titleInPlan)),
+    ...(unchanged.length === 0 ? [] : [`unchanged: ${unchanged.map(nameInApplication).join(", ")}`]),
   ];
 }
 
