@@ -19,6 +19,9 @@ const visitPauseMs = 250;
 const roundMs = 45_000;
 /** A reading stops the daemon for a full collection, and on a busy machine that can cost a leader its office. */
 const roundsPerSample = 3;
+const roundsPerTerm = 4;
+/** Longer than any member waits for a silent leader. */
+const leaderPauseMs = 6_000;
 /** One failed command should not cost the samples of two hours, but a broken cluster needs no more rounds. */
 const failedRoundsMax = 5;
 
@@ -26,6 +29,7 @@ const site = new ExampleSite(shortRetention);
 const { operator } = site;
 const watched: { readonly daemon: Daemon; readonly inspector: Inspector; readonly samples: Sample[] }[] = [];
 const counts = { rounds: 0, failedRounds: 0, visits: 0, failedVisits: 0 };
+const formerLeaders = new Set<number>();
 const ending = new AbortController();
 
 async function soak(): Promise<void> {
@@ -66,11 +70,26 @@ async function runRound(round: number): Promise<void> {
   await operator.succeed("exec", "hello", "--", "echo", "a session");
   await operator.succeed("logs", "hello");
   await operator.succeed("app", "status", "hello");
+  if (round % roundsPerTerm === 0) await letAnotherLead();
   if (round % roundsPerSample !== 1) return;
   for (const { daemon, inspector, samples } of watched) {
     samples.push(await sampleDaemon(daemon, inspector));
     console.error(JSON.stringify({ ...counts, daemon: daemon.name, ...samples.at(-1) }));
   }
+}
+
+/** A member's first term loads and fills what only a leader uses. So each leads early, or a late election would look like a leak. */
+async function letAnotherLead(): Promise<void> {
+  const members = watched.flatMap(({ daemon }) => (daemon.api === null ? [] : daemon));
+  const { leader } = await operator.json<{ leader: string }>("cluster", "status");
+  const pid = members.find(({ name }) => name === `member ${leader}`)?.pid;
+  if (pid === undefined) throw new Error("no member leads");
+  console.error(JSON.stringify({ ...counts, leader }));
+  formerLeaders.add(pid);
+  if (formerLeaders.size === members.length) return;
+  process.kill(pid, "SIGSTOP");
+  await sleep(leaderPauseMs);
+  process.kill(pid, "SIGCONT");
 }
 
 async function keepVisiting(url: string): Promise<void> {
