@@ -21,10 +21,15 @@ import { failureMessage, runTool, ToolError } from "./tool.ts";
 import { workFolderOf } from "./work-folder.ts";
 import { hasLowPort } from "./own-interface.ts";
 import { pinLinkLines } from "./pin-link.ts";
-import { handOverFiles, readOwner } from "./owners.ts";
+import { handOverFiles, ownerText, readOwner } from "./owners.ts";
 
 /** The exit code of getent(1) for a key that does not exist. */
 const notFound = 2;
+/**
+ * What has worked under this agent is not tried again before each start. Should it stop working, the same call fails in front of the
+ * workload, which then does not run.
+ */
+const proven = { canMount: false, accounts: new Set<string>() };
 
 /** `user` is USER[:GROUP], by name or number. Undefined: the agent's own. */
 export async function resolveAccount(user = process.env["AETHER_WORKLOAD_USER"] ?? ""): Promise<Account | undefined> {
@@ -42,9 +47,12 @@ export async function accountFor(assignment: Assignment): Promise<Account | unde
   const own = ownAccountOf(assignment);
   if (own === undefined) return assignment.template.kind === "process" ? resolveAccount(assignment.template.user) : undefined;
   // For other processes the runtime's probe has tried that.
-  const why = assignment.tenant === null ? null : await whyCannotSwitchUser(own);
-  if (why === null) return own;
-  throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
+  if (assignment.tenant === null || proven.accounts.has(ownerText(own))) return own;
+  const why = await whyCannotSwitchUser(own);
+  if (why !== null)
+    throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
+  proven.accounts.add(ownerText(own));
+  return own;
 }
 
 /** Why no process can run as this user, or null. */
@@ -65,8 +73,11 @@ export async function opensFolder({ kind, references, unpack }: Template): Promi
 }
 
 /** Whether the agent can give a process a mount namespace. */
-export const canMount = async (): Promise<boolean> =>
-  process.getuid?.() === 0 && (await failureMessage(runTool("unshare", ["--mount", "true"]))) === null;
+export async function canMount(): Promise<boolean> {
+  if (process.getuid?.() !== 0) return false;
+  proven.canMount ||= (await failureMessage(runTool("unshare", ["--mount", "true"]))) === null;
+  return proven.canMount;
+}
 
 /**
  * Whether the volume is bind-mounted into the run folder. An open task needs that only for one with an owner or mode: any other volume is

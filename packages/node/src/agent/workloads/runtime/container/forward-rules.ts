@@ -7,6 +7,7 @@
  * - The lasting jump. With iptables, netavark deletes the jump to the isolation of all networks when the last container of any one ends
  *   (src/firewall/varktables/types.rs there). It leaves a jump with a comment alone.
  */
+import { OneAtATime } from "@aether/core/internal/kernel/one-at-a-time";
 import { failureMessage, runTool } from "../tool.ts";
 
 const comment = "aether-published";
@@ -19,10 +20,18 @@ const lastingComment = "aether-isolation";
 const lastingJump = `-m comment --comment ${lastingComment} -j NETAVARK_ISOLATION_1`.split(" ");
 const chain = "inet netavark FORWARD";
 
-let last: Promise<unknown> = Promise.resolve();
+const passes = new OneAtATime();
+/** The pass that has not begun yet. One that has may have read the rules before the caller's container changed them. */
+let nextPass: Promise<unknown> | undefined;
 
-/** Never rejects, because a node has only one of the two firewalls. */
-export const addForwardRules = (): Promise<unknown> => (last = last.then(() => Promise.allSettled([inIptables(), inNftables()])));
+/** Containers that start together share a pass. Never rejects, because a node has only one of the two firewalls. */
+export function addForwardRules(): Promise<unknown> {
+  nextPass ??= passes.run(() => {
+    nextPass = undefined;
+    return Promise.allSettled([inIptables(), inNftables()]);
+  });
+  return nextPass;
+}
 
 /** Never rejects. */
 export async function removeForwardRules(): Promise<void> {
@@ -34,23 +43,24 @@ export async function removeForwardRules(): Promise<void> {
 }
 
 async function inIptables(): Promise<void> {
-  await addLastingJump();
-  await addException();
+  const rules = await listForward();
+  const hasChanged = await addLastingJump(rules);
+  await addException(hasChanged ? await listForward() : rules);
 }
 
 /** The first line is the chain's policy, so a line's index is its rule's number. */
 const listForward = async (): Promise<readonly string[]> => (await iptables("-S", "FORWARD")).split("\n");
 
-async function addLastingJump(): Promise<void> {
-  const rules = await listForward();
+/** Resolves with whether it has added the jump. */
+async function addLastingJump(rules: readonly string[]): Promise<boolean> {
   const isOfNetavark = rules.some((rule) => rule.endsWith("-j NETAVARK_FORWARD"));
-  if (!isOfNetavark || rules.some((rule) => rule.includes(lastingComment))) return;
+  if (!isOfNetavark || rules.some((rule) => rule.includes(lastingComment))) return false;
   const place = Math.max(1, rules.findIndex(isJump));
   await iptables("-I", "FORWARD", String(place), ...lastingJump);
+  return true;
 }
 
-async function addException(): Promise<void> {
-  const rules = await listForward();
+async function addException(rules: readonly string[]): Promise<void> {
   const jump = rules.findIndex(isJump);
   const own = rules.findIndex(isException);
   if (jump < 0 || (own >= 0 && own < jump)) return;
