@@ -46,9 +46,11 @@ it("code that is loaded on demand is packed, shares the daemon's modules, and ru
   expect(new Set(text.match(/\w+-is-plain/g))).toEqual(new Set(["start-is-plain"]));
 });
 
-it("a part sees the present value of a variable that another assigns", async () => {
+const raises = ["++count", "count++", "count += 1", "[count] = [1]", "({ count } = { count: 1 })", "{ for (count of [1]); }"];
+
+it.for(raises)("a part sees the present value of a variable after %s in another", async (raise) => {
   const { output } = await buildAndRun({
-    "count.ts": "export let count = 0; export const raise = () => ++count;",
+    "count.ts": `export let count = 0; export const raise = () => ${raise};`,
     "start.ts": `import { raise } from "./count.ts";
       export async function run() {
         const [reader, owner] = [await import("./reader.ts"), await import("./owner.ts")];
@@ -60,4 +62,12 @@ it("a part sees the present value of a variable that another assigns", async () 
     "owner.ts": `${filling("owner")} export let name = "old"; export function rename() { name = "new"; }`,
   });
   expect(output).toBe("1 new\n");
+});
+
+it("an option in a message is not taken for an assignment", async () => {
+  const { text } = await buildAndRun({
+    "start.ts": 'export const run = () => import("./rare.ts");',
+    "rare.ts": `${filling("rare")} export const registry = {}; export const hint = () => "give --registry HOST";`,
+  });
+  expect(text).not.toContain("rare-is-plain");
 });

@@ -75,15 +75,26 @@ function listStartChunks({ outputs }: Metafile, modules: readonly string[], root
 }
 
 /**
+ * What is assigned, in code as esbuild prints it. A text that looks like an assignment only keeps a chunk plain. Walking the syntax trees
+ * would take seconds of every build.
+ */
+const assignments: readonly RegExp[] = [
+  /(?<![.#\w$]|\b(?:var|let|const) )[\w$]+(?= (?:[-+*/%^|&?]{0,2}|<<|>>>?)= |\+\+|--)/g,
+  // Not an option in a sentence.
+  /(?<=\+\+|--)[\w$]+\b(?! [\w$])/g,
+  /(?<=\bfor (?:await )?\()[\w$]+(?= (?:of|in) )/g,
+  // Destructuring.
+  /(?<=^ +|=> |\()[[{].*[\]}](?= = )/gm,
+];
+
+/**
  * The variables at the top of a chunk that a function assigns. esbuild gives no inner variable such a name, and it indents a function's body
  * unless that follows an arrow.
  */
 function listReassigned(text: string): ReadonlySet<string> {
   const bodies = text.match(/^ .*|=>.*/gm)?.join("\n") ?? "";
-  const assignments = bodies.matchAll(
-    /(?<![.#\w$]|\b(?:var|let|const) )([\w$]+)(?: [-+*|&?]{0,2}= |\+\+|--)|(?:\+\+|--)([\w$]+)/g,
-  );
-  const assigned = new Set(Array.from(assignments, (found) => found[1] ?? found[2]!));
+  const targets = assignments.flatMap((pattern) => bodies.match(pattern) ?? []);
+  const assigned = new Set(targets.join(" ").match(/[\w$]+/g));
   const declared = Array.from(text.matchAll(/^var (?:([\w$]+) = |([\w$, ]+);)/gm), (found) => found[1] ?? found[2]!.split(", "));
   return assigned.intersection(new Set(declared.flat()));
 }
