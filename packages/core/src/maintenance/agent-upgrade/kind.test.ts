@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { lostMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
 import { StartUpgrade } from "../../cluster/upgrade/commands.ts";
-import { ReviewFences } from "../../fencing/fence/commands.ts";
+import { ReviewFences, StartFenceLevel } from "../../fencing/fence/commands.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import { FencingSet } from "../../fencing/levels/events.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
@@ -60,13 +60,15 @@ it("the members' agents go together once one of them has passed, which a plain a
   expect(groupsOnTrial(bench)).toEqual(["a1", "n1", "n2 n3"]);
 });
 
+function placeSingleton(bench: OperationBench, node: string): void {
+  const { incarnation } = bench.agent(node);
+  const singleton = { id: `db-${node}.0.5f3a9c1e`, node, incarnation, workloadType: "service", exclusive: true };
+  bench.world.apply([{ ...placementSamples[0]!, ...singleton }]);
+}
+
 it("the agents of members with singletons go one at a time, and so do those of an earlier release", () => {
   const withSingleton = fleet(["n1", "n2", "n3"]);
-  for (const node of ["n2", "n3"]) {
-    const { incarnation } = withSingleton.bench.agent(node);
-    const singleton = { id: `db-${node}.0.5f3a9c1e`, node, incarnation, workloadType: "service", exclusive: true };
-    withSingleton.bench.world.apply([{ ...placementSamples[0]!, ...singleton }]);
-  }
+  for (const node of ["n2", "n3"]) placeSingleton(withSingleton.bench, node);
   withSingleton.start();
   expect(groupsOnTrial(withSingleton.bench)).toEqual(["n1", "n2", "n3"]);
   const earlier = fleet(["n1", "n2", "n3"], 7);
@@ -80,23 +82,49 @@ function placeMovable(bench: OperationBench, node: string): void {
   bench.world.apply([{ ...placementSamples[0]!, ...placement }]);
 }
 
-it("the agent of a member goes alone if its silence would make a fence switch the machine off", () => {
+it("the agents of members with movable work go together, because a fence switches off only what the quorum can spare", () => {
   const { bench, start } = fleet(["n1", "n2", "n3"]);
   for (const node of ["n1", "n2", "n3"]) placeMovable(bench, node);
+  start();
+  expect(groupsOnTrial(bench)).toEqual(["n1", "n2 n3"]);
+});
+
+it("when two members' agents fall silent on trial, only one machine may be switched off", () => {
+  const { bench, start } = fleet(["n1", "n2", "n3"]);
+  const silent = ["n2", "n3"];
+  for (const node of silent) placeMovable(bench, node);
+  bench.answer = (node, { step }) => (step === "trial" && silent.includes(node) ? null : { outcome: "done" });
+  start();
+  bench.until(() => silent.every((node) => bench.nodes().includes(`${node} trial on-duty`)));
+  for (const node of silent) bench.contact(node, "suspected");
+  bench.must(ReviewFences.of("n2", { names: silent }), memberOf("n1"));
+  const dueAt = bench.now + lostMs;
+  bench.until(() => bench.now >= dueAt);
+  for (const node of silent) bench.must(StartFenceLevel.of(node, {}), memberOf("n1"));
+  const [first, second] = silent.map((node) => bench.world.get(fences, node)?.row);
+  expect([first?.state, second?.hold?.hold]).toEqual(["acting", "quorum"]);
+});
+
+it("the agent of a member goes alone if a fence could switch its machine off while a watchdog resets another", () => {
+  const { bench, start } = fleet(["n1", "n2", "n3"]);
+  for (const node of ["n1", "n2"]) placeMovable(bench, node);
+  placeSingleton(bench, "n3");
   start();
   expect(groupsOnTrial(bench).map((group) => group.split(" ").length)).toEqual([1, 1, 1]);
 });
 
 it("the one member at risk does not wait for a member that cannot go down", () => {
   const { bench, start } = fleet(["n1", "n2", "n3"]);
-  for (const node of ["n1", "n3"]) placeMovable(bench, node);
+  placeSingleton(bench, "n1");
+  placeMovable(bench, "n3");
   start();
   expect(groupsOnTrial(bench).slice(0, 3)).toEqual(["n1", "n2", "n2 n3"]);
 });
 
 it("the agents of members whose fences have no power switch go together", () => {
   const { bench, start } = fleet(["n1", "n2", "n3"]);
-  for (const node of ["n1", "n2", "n3"]) {
+  placeSingleton(bench, "n1");
+  for (const node of ["n2", "n3"]) {
     placeMovable(bench, node);
     const levels = [{ type: "lease", by: "epochs" }] as const;
     bench.apply([FencingSet.of(node, { fencing: { levels, key: bench.agent(node).key, lock: null } })]);

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
 import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import { hasSingleton } from "../../cluster/member/removal-risks.ts";
+import { allMembers } from "../../cluster/member/state.ts";
 import { versionOf } from "../../cluster/upgrade/versions.ts";
 import { needsProof } from "../../fencing/fence/review.ts";
 import type { World } from "../../kernel/world.ts";
@@ -53,12 +54,16 @@ export const agentUpgrade: Kind<AgentUpgradeOrder> = {
   wayBack: [comeBack],
   agentLevel: ordersLevel,
   // An agent below the floor allows its trial too little time to share a busy machine with another.
-  sparesMember: (world, node) => !canSilenceStopMachine(world, node) && whyAgentIsUnfit(world, node) === null,
+  sparesMember: (world, node) => !canSilenceCostQuorum(world, node) && whyAgentIsUnfit(world, node) === null,
 };
 
-/** An agent on trial may be silent. A watchdog then resets the machine for a singleton, and a fence switches it off for any movable work. */
-function canSilenceStopMachine(world: World, node: string): boolean {
+/**
+ * An agent on trial may be silent. A watchdog then resets the machine for a singleton, and a fence switches it off for any movable work.
+ * A fence spares the members that the quorum needs (fencing/fence/guards.ts), but it cannot foresee that a watchdog will reset one of them.
+ */
+function canSilenceCostQuorum(world: World, node: string): boolean {
   if (hasSingleton(world, node)) return true;
+  if (!allMembers(world).some(({ name }) => hasSingleton(world, name))) return false;
   const hasPowerSwitch = effectiveFenceLevels(world, node).some(({ type }) => type !== "lease");
   return hasPowerSwitch && needsProof(world, node);
 }

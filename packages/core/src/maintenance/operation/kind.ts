@@ -54,7 +54,7 @@ export interface Kind<Spec = unknown, Params = unknown> {
   conflicts?(world: World, spec: Spec): readonly Conflict[];
   /** Whether its `down` steps only put a node at risk, and stop nothing. They can then also take the members of a cluster of one or two. */
   staysUp?(spec: Spec): boolean;
-  /** Whether nothing that it does on this node can take the node's member down. Once one member is done, such members go beside any other. */
+  /** Whether nothing that it does on this node can cost the members their quorum. Once one member is done, such members go beside any other. */
   sparesMember?(world: World, node: string): boolean;
   /** What to do instead of adding members, when the cluster has too few to take this one down. */
   smallClusterHint?(member: string): string;
