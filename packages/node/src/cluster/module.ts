@@ -43,16 +43,18 @@ export interface ClusterServices extends MemberBase {
   readonly backups: ChangingBackups;
   /** What most handlers need. */
   readonly operations: BackupDeps;
+  readonly findArtifactFile: FindArtifactFile;
   /** What the other members said in the newest round of peer statuses. */
   readonly heard: () => readonly PeerStatus[];
   readonly onRound: (listener: (statuses: readonly PeerStatus[]) => void) => void;
 }
 
+type FindArtifactFile = UpgradeParts["findArtifactFile"];
 type ReadBucketKeys = (bucket: BackupBucket) => Promise<BucketKeys>;
 
 /** What `start` needs of other modules. These are read only in callbacks, so a later module may give them. */
 interface Needs extends MemberBase {
-  readonly artifacts: { heldAnywhere(): Promise<ReadonlySet<string>> };
+  readonly artifacts: { heldAnywhere(): Promise<ReadonlySet<string>>; findFile: FindArtifactFile };
   readonly readBucketKeys: ReadBucketKeys;
 }
 
@@ -106,6 +108,7 @@ export const clusterModule = defineModule({
         gateway,
         backups,
         operations,
+        findArtifactFile: (digest: string) => s.artifacts.findFile(digest),
         streams,
         heard: () => heard,
         onRound: (listener: (typeof listeners)[number]) => void listeners.push(listener),
@@ -163,11 +166,17 @@ export const agentPortModule = defineModule({
 
 /** `askMs`: how long the other members may take to tell their status. */
 export const upgradeParts = (
-  { daemon: d, operations, ownStatus: own }: Pick<ClusterServices, "daemon" | "operations" | "ownStatus">,
+  {
+    daemon: d,
+    operations,
+    ownStatus: own,
+    findArtifactFile,
+  }: Pick<ClusterServices, "daemon" | "operations" | "ownStatus" | "findArtifactFile">,
   askMs: number,
 ): UpgradeParts => ({
   ...operations,
   releases: d.releases,
+  findArtifactFile,
   restart: (why) => restartAfterAnswer(d, why),
   statuses: async () => [
     own(),

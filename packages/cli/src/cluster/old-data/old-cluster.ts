@@ -11,6 +11,9 @@ export const hasAgentsAndWorkloads = (clusterLevel: number): boolean => clusterL
 /** Agents of 0.5.0 and older do not upgrade themselves. */
 export const takesUpgradeOrders = (agentLevel: number): boolean => agentLevel >= 6;
 
+/** Members of 0.8.0 and older stage only a bundle that was sent to them. */
+export const stagesFromArtifacts = (memberLevel: number): boolean => memberLevel >= 9;
+
 /** Whether the cluster is paused, and its leader is about to end that by raising the feature level. */
 export const isAboutToRaise = ({ featureLevel, members }: Pick<ClusterView, "featureLevel" | "members">): boolean =>
   isBelowFloor(featureLevel) &&

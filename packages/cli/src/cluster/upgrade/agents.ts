@@ -36,7 +36,7 @@ export interface AgentUpgrade {
   /** --back: agents may go to an older release. */
   readonly back: boolean;
   readonly withinMs: number;
-  /** The digests of the bundles that this command has uploaded as artifacts, by platform. Both operations use them. */
+  /** The digests of the bundles that this command has uploaded as artifacts, by platform. The members and both operations use them. */
   readonly uploaded: Map<string, string>;
 }
 
@@ -60,11 +60,18 @@ const staysBelowFloor = ({ bundles }: AgentUpgrade): boolean =>
  * Orders the agents to fetch, unpack and test the release, and does not wait for them. It restarts none. A failure is ignored, because the
  * members must not depend on agents, and `upgradeAgents` takes the same steps again.
  */
-export async function stageAgents(u: AgentUpgrade, nodes: readonly AgentNode[]): Promise<void> {
+export const stageAgents = (u: AgentUpgrade, nodes: readonly AgentNode[]): Promise<void> =>
+  tryAhead(u, nodes, () => startOperation(u, nodes, { stageOnly: true }));
+
+/** Uploads the agents' bundles before the members stage, so that those take the same copy. A failure is ignored for the same reason. */
+export const uploadAhead = (u: AgentUpgrade, nodes: readonly AgentNode[]): Promise<void> =>
+  tryAhead(u, nodes, () => uploadBundles(u, nodes));
+
+async function tryAhead(u: AgentUpgrade, nodes: readonly AgentNode[], work: () => Promise<unknown>): Promise<void> {
   // An agent that goes back has kept the old release.
   if (nodes.length === 0 || u.back || isBelowFloor(u.featureLevel)) return;
   try {
-    await startOperation(u, nodes, { stageOnly: true });
+    await work();
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
   }

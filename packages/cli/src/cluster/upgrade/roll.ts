@@ -15,14 +15,12 @@ import { sideBySide } from "../../base/provider/concurrency.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import type { Bundle } from "./bundles.ts";
 import { membersToUpgrade } from "./plan.ts";
-import { stageOnMember, stagingMs } from "./stage.ts";
+import { stageOnMember, stagingMs, type BundleSources } from "./stage.ts";
 
-export interface Roll {
+export interface Roll extends BundleSources {
   readonly connection: Connection;
   readonly home: string;
-  readonly bundles: readonly Bundle[];
   readonly trial: Omit<Trial, "supervisor">;
   /** Members that were away at the start, and are not waited for. */
   readonly without: readonly string[];
@@ -93,7 +91,7 @@ async function stageAll(r: Roll, members: readonly MemberView[], staged: Set<str
     reported.add(text);
   };
   const stage = async (member: MemberView) => {
-    const refusal = await waitIfTransient(member.name, () => stageOnMember(apiOf(r, member), member, r.bundles, report));
+    const refusal = await waitIfTransient(member.name, () => stageOnMember(apiOf(r, member), member, r, report));
     if (refusal === null) staged.add(member.name);
     return refusal;
   };

@@ -1,4 +1,6 @@
+import { statSync } from "node:fs";
 import { expect, it } from "vitest";
+import { bundleIsMissing } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Api } from "../../base/context/api.ts";
 import type { MemberView } from "../../base/members/members.ts";
 import { refused } from "../../base/terminal/failure.ts";
@@ -11,7 +13,7 @@ const release = { id: "0.7.0+bbbbbbbbbbbb", platform: "linux-x64" };
 function stage(reason: "not_found" | "no_leader"): Promise<void> {
   const api = { call: () => Promise.reject(refused({ reason, message: "no", hint: "" })) } as unknown as Api;
   const member = { name: "n1", release: { running: release, staged: [release], previous: null } } as unknown as MemberView;
-  return stageOnMember(api, member, [{ release } as Bundle], () => undefined);
+  return stageOnMember(api, member, { bundles: [{ release } as Bundle], artifacts: new Map() }, () => undefined);
 }
 
 it("takes a member's own copy of a release if that member is too old to have signers", async () => {
@@ -20,4 +22,35 @@ it("takes a member's own copy of a release if that member is too old to have sig
 
 it("does not when it cannot find out whether there are signers", async () => {
   await expect(stage("no_leader")).rejects.toMatchObject({ reason: "no_leader" });
+});
+
+/** The requests that a member of this level gets when the cluster has the bundle as an artifact. It first answers with `refusals`. */
+async function requestsTo(level: number, ...refusals: string[]): Promise<readonly string[]> {
+  const archive = { file: import.meta.filename, sha256: "ab".repeat(32), bytes: statSync(import.meta.filename).size };
+  const requests: string[] = [];
+  const call = async (method: string) => {
+    requests.push(method === "PUT" ? "upload" : "stage");
+    const message = refusals.shift();
+    if (message !== undefined) throw refused({ reason: "conflict", message, hint: "" });
+    return { received: archive.bytes };
+  };
+  const running = { ...release, levels: { newest: level } };
+  const member = { name: "n1", release: { running, staged: [], previous: null } } as unknown as MemberView;
+  const bundles = [{ release, archive: async () => archive } as Bundle];
+  const artifacts = new Map([[release.platform, `sha256:${archive.sha256}`]]);
+  await stageOnMember({ call } as unknown as Api, member, { bundles, artifacts }, () => undefined);
+  return requests;
+}
+
+it("sends a member no bundle that the cluster has as an artifact", async () => {
+  expect(await requestsTo(9)).toEqual(["stage"]);
+});
+
+it("sends it all the same to a member of 0.8.0, and to one that gets no copy", async () => {
+  expect(await requestsTo(8)).toEqual(["upload", "stage"]);
+  expect(await requestsTo(9, bundleIsMissing)).toEqual(["stage", "upload", "stage"]);
+});
+
+it("does not send a bundle that the member has refused", async () => {
+  await expect(requestsTo(9, "it is not signed")).rejects.toThrow("it is not signed");
 });

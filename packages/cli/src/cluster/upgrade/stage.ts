@@ -1,19 +1,27 @@
 /** Copies a release to a member, which unpacks and tests it. */
 import { open } from "node:fs/promises";
-import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
+import { bundleIsMissing, bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
 import type { MemberView } from "../../base/members/members.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { stagesFromArtifacts } from "../old-data/old-cluster.ts";
 import type { Archive, Bundle } from "./bundles.ts";
 
 const partMs = 30_000;
 export const stagingMs = 600_000;
 
-/** May be repeated. `bundles`: one for each platform. */
+export interface BundleSources {
+  /** One for each platform. */
+  readonly bundles: readonly Bundle[];
+  /** The digests of those that the cluster has as artifacts, by platform. */
+  readonly artifacts: ReadonlyMap<string, string>;
+}
+
+/** May be repeated. */
 export async function stageOnMember(
   api: Api,
   { name, release }: MemberView,
-  bundles: readonly Bundle[],
+  { bundles, artifacts }: BundleSources,
   report: (text: string) => void,
 ): Promise<void> {
   const platform = release?.running.platform;
@@ -26,9 +34,25 @@ export async function stageOnMember(
   const isHeld = release?.staged.some((staged) => staged.id === id) === true;
   if (isHeld && (id === release.previous || !(await hasSigners(api)))) return;
   const archive = await bundle.archive();
+  const unpack = async (): Promise<void> => {
+    report(`${name}: unpacking and testing the bundle`);
+    await clientOf(api).upgrades.stage({ body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
+  };
+  const canUseArtifact = artifacts.has(bundle.release.platform) && stagesFromArtifacts(release?.running.levels.newest ?? 1);
+  if (canUseArtifact && (await findsBundle(unpack))) return;
   await upload(api, archive, (percent) => report(`${name}: sending the bundle, ${percent} %`));
-  report(`${name}: unpacking and testing it`);
-  await clientOf(api).upgrades.stage({ body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
+  await unpack();
+}
+
+/** False if the member could not get a copy of the artifact. Any other refusal is thrown. */
+async function findsBundle(unpack: () => Promise<void>): Promise<boolean> {
+  try {
+    await unpack();
+    return true;
+  } catch (error) {
+    if (error instanceof Failure && error.message === bundleIsMissing) return false;
+    throw error;
+  }
 }
 
 /** A member without this route has no signers. Any other failure says nothing of signers, and ends the upgrade. */

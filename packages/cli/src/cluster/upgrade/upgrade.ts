@@ -42,6 +42,7 @@ import {
   renderLeftAgents,
   stageAgents,
   upgradeAgents,
+  uploadAhead,
   type AgentSteps,
   type AgentUpgrade,
 } from "./agents.ts";
@@ -322,13 +323,15 @@ function makeRecorder({ connection, lastUpgrade }: Upgrading, { members }: Plan)
  * `roll` copies the release to all members, and then restarts one at a time on trial. A member that fails its trial returns to its old
  * release by itself, and `roll` then fails with the code "failed". Members that were silent at the start are not waited for.
  */
-function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promise<void> {
+async function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promise<void> {
   const { release, bundles, back } = plan.target;
   const { connection, shell, progress, report, view, withinMs } = upgrading;
-  return roll({
+  if (plan.members.length > 0) await uploadAhead(plan.agentUpgrade, plan.agentSteps.ordered);
+  await roll({
     connection,
     home: shell.home,
     bundles,
+    artifacts: plan.agentUpgrade.uploaded,
     trial: { id: release.id, withinMs, back },
     without: awayIn(view),
     inform: report,

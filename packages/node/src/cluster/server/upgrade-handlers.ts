@@ -21,17 +21,20 @@ import { handle, handleRaw, type Handler } from "./handler.ts";
 export interface UpgradeParts extends OperationDeps {
   readonly cluster: { readonly name: string };
   readonly releases: MemberReleases;
+  /** The path of this member's intact copy of an artifact, or null. */
+  readonly findArtifactFile: (digest: string) => Promise<string | null>;
   /** This member's, then those of the others that answer. */
   readonly statuses: () => Promise<readonly [PeerStatus, ...PeerStatus[]]>;
   readonly restart: (why: string) => { readonly started: number };
 }
 
 export const upgradeHandlers: readonly Handler<UpgradeParts>[] = [
-  handle(
-    upgradeRoutes.routes.stage,
-    async (d, { payload: { id, sha256 } }) =>
-      (await notWanted(d, id)) ?? d.releases.stage(id, sha256, admit(d, upgradeOf(d.store.world, d.cluster.name)?.back)),
-  ),
+  handle(upgradeRoutes.routes.stage, async (d, { payload: { id, sha256 } }) => {
+    const refusal = await notWanted(d, id);
+    if (refusal !== null) return refusal;
+    const artifact = await d.findArtifactFile(`sha256:${sha256}`);
+    return d.releases.stage(id, sha256, admit(d, upgradeOf(d.store.world, d.cluster.name)?.back), artifact);
+  }),
   handle(upgradeRoutes.routes.trial, async (d, { payload: trial, caller }) => {
     const begun = (await notWanted(d, trial.id)) ?? (await beginOwnDisruption(d, caller, "upgrade", trial.withinMs + restartMs));
     if ("rejected" in begun) return begun;

@@ -6,7 +6,7 @@
 import { rm } from "node:fs/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { MemberRelease, AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
+import { bundleIsMissing, checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
 import { hashFile } from "@aether/system/internal/hash-file";
 import type { Log } from "../../base/process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
@@ -79,14 +79,18 @@ export class MemberReleases {
     return this.#inTurn(() => receivePart(this.folder, part));
   }
 
-  /** Stages the bundle that `receive` has stored, and removes the releases that are no longer needed. The upload is deleted either way. */
-  stage(id: string, sha256: string, admit?: AdmitRelease): Promise<AetherRelease | Rejection> {
+  /**
+   * Stages the bundle from the file `artifact`, or else as `receive` has stored it. Then removes the releases that are no longer needed.
+   * The upload is deleted either way.
+   */
+  stage(id: string, sha256: string, admit?: AdmitRelease, artifact: string | null = null): Promise<AetherRelease | Rejection> {
     return this.#inTurn(async () => {
-      const archive = uploadFile(this.folder, sha256);
+      const upload = uploadFile(this.folder, sha256);
+      const archive = artifact ?? upload;
       try {
         const alreadyStaged = await this.#findUsable(id, admit);
         const isWhole = alreadyStaged !== null || (await hashFile(archive).catch(() => "")) === sha256;
-        if (!isWhole) return reject("conflict", "the bundle has not arrived whole", "run this again: it is sent again");
+        if (!isWhole) return reject("conflict", bundleIsMissing, "run this again: it is sent again");
         const release = alreadyStaged ?? (await replaceByBundle(this.folder, archive, id, admit));
         await this.#preserveRunning(release);
         await this.folder.keepOnly([id, this.running.id, this.#selection.current, this.#selection.previous]);
@@ -94,7 +98,7 @@ export class MemberReleases {
         this.#log.info("release-staged", { release: id });
         return release;
       } finally {
-        await rm(archive, { force: true });
+        await rm(upload, { force: true });
       }
     });
   }

@@ -89,6 +89,17 @@ it("a member's own copy of a release, which has other files than the bundle, giv
   expect(await readReleaseSubject(staged, id)).toEqual(await readReleaseSubject(files, id));
 });
 
+it("a member stages an artifact only if it is signed, and leaves the file in place", async () => {
+  const { root, fetch, signed } = agent();
+  const member = new MemberReleases(root, { info: () => undefined } as never);
+  const artifact = await fetch();
+  const stage = async (things: Record<string, unknown>) =>
+    member.stage(id, await hashFile(artifact), admitSigned({ trust: trustInView(things) }), artifact);
+  expect(await stage(signedThings())).toMatchObject({ message: expect.stringContaining("is not signed") });
+  expect(await stage(await signed())).toMatchObject({ id });
+  expect(existsSync(artifact)).toBe(true);
+});
+
 it("takes an older signed release only on a person's word", async () => {
   const { run, signed } = agent("0.8.0");
   await expect(run("stage", await signed())).rejects.toThrow("older than what runs (0.8.0); if that is meant, say --back");

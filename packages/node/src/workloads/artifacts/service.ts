@@ -95,6 +95,13 @@ export class ArtifactService {
     });
   }
 
+  /** The path of this member's intact copy, which it fetches if need be. Null if there is no such artifact, or no copy can be had. */
+  async findFile(digest: string): Promise<string | null> {
+    const bytes = this.parts.store.world.get(artifacts, digest)?.row.bytes;
+    const isHeld = bytes !== undefined && (await this.obtain(digest, bytes).catch(() => false));
+    return isHeld ? this.folder.fileOf(digest) : null;
+  }
+
   /** Whether an upload has brought all bytes, intact; undefined while that is being checked. */
   isUploaded(digest: string, bytes: number): Promise<boolean | undefined> {
     return this.#poll(`upload ${digest}`, () =>
