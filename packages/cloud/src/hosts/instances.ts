@@ -3,10 +3,10 @@
  * keeps a record of each. The host keeps a copy, its *claim*, which marks it as taken. Every method rejects with a CloudFailure.
  */
 import { randomBytes } from "node:crypto";
-import { createReadStream } from "node:fs";
 import { value as reveal } from "effect/Redacted";
 import type { Host, HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { installTimeoutMs } from "@aether/core/internal/config/package-script";
+import { readParts } from "@aether/system/internal/read-parts";
 import { plainLines, type Environment } from "@aether/system/internal/start-program";
 import { adoptionFault } from "../contract/adoption.ts";
 import { bookKeys, bookKeysIn, specDigest, withoutBook } from "../contract/derivation.ts";
@@ -89,7 +89,7 @@ export class HostInstances {
       const op = `install ${spec.name}`;
       await logins.run(host, op, claimScript(record));
       if (bundle !== undefined)
-        await logins.run(host, op, asOwner(record.id) + unpackScript(bundle.sha256), createReadStream(bundle.path));
+        await logins.run(host, op, asOwner(record.id) + unpackScript(bundle.sha256), readParts(bundle.path));
       await logins.run(
         host,
         op,

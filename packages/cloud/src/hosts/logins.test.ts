@@ -1,9 +1,11 @@
 /** The remote commands run in this computer's sh, behind stand-ins for ssh and sudo. */
+import { hash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { toHost } from "@aether/core/internal/config/hosts-settings";
+import { readParts } from "@aether/system/internal/read-parts";
 import { expect, it, onTestFinished } from "vitest";
 import { Logins } from "./logins.ts";
 
@@ -15,7 +17,7 @@ shift 4
 [ -e "$HOME/nopasswd" ] || { read -r given; [ "$given" = ${password} ] || exit 1; }
 exec "$@"`;
 
-it("the password is not taken for the script when sudo stops asking for it, as after a role's rule", async () => {
+function openLogins() {
   const folder = mkdtempSync(join(tmpdir(), "aether-logins-"));
   const programs = { ssh: 'while [ "$1" != -- ]; do shift; done; exec sh -c "$3"', id: "echo 1000", sudo };
   for (const [name, text] of Object.entries(programs)) writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
@@ -23,6 +25,27 @@ it("the password is not taken for the script when sudo stops asking for it, as a
   const logins = new Logins({ PATH: `${folder}:/usr/bin:/bin`, HOME: folder }, terminal);
   onTestFinished(() => logins.close().then(() => rmSync(folder, { recursive: true })));
   const host = { ...toHost({ address: "mast" }, 0), login: "careful@mast" };
+  return { folder, logins, host };
+}
+
+it("a file that is read into one buffer arrives whole, also at a script that reads late", async () => {
+  const { folder, logins, host } = openLogins();
+  const bytes = randomBytes(3_500_000);
+  writeFileSync(join(folder, "bundle"), bytes);
+  const printed = await logins.run(host, "install", "sleep 0.2; sha256sum", readParts(join(folder, "bundle")));
+  expect(printed).toContain(hash("sha256", bytes));
+});
+
+it("a script ends when its input cannot be read, and may end without reading all", async () => {
+  const { folder, logins, host } = openLogins();
+  expect(await logins.run(host, "install", "wc -c", readParts(join(folder, "missing")))).toBe("0\n");
+  writeFileSync(join(folder, "bundle"), Buffer.alloc(3_500_000));
+  const refusing = logins.run(host, "install", "echo no room >&2; exit 1", readParts(join(folder, "bundle")));
+  await expect(refusing).rejects.toThrow("no room");
+});
+
+it("the password is not taken for the script when sudo stops asking for it, as after a role's rule", async () => {
+  const { logins, host } = openLogins();
   expect(await logins.run(host, "install", 'touch "$HOME/nopasswd"; cat', Readable.from(["first"]))).toBe("first");
   expect(await logins.run(host, "join", "cat", Readable.from(["second"]))).toBe("second");
 });

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Readable } from "node:stream";
+import { Readable, type Writable } from "node:stream";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { lastWords, startProgram, type Ended, type Environment, type Program } from "@aether/system/internal/start-program";
@@ -29,6 +29,9 @@ export interface GivenLogin {
   /** Only the ssh that logs in gets it. */
   readonly env: Environment;
 }
+
+/** What a script reads. Each part is written before the next is asked for, so all may share one buffer. */
+type Input = AsyncIterable<Uint8Array | string>;
 
 interface Session {
   readonly master: Program;
@@ -90,13 +93,13 @@ export class Logins {
   }
 
   /** Runs a POSIX script as root and resolves with what it printed. `op` says what for. Rejects with a CloudFailure. */
-  async run(host: Host, op: string, script: string, input?: Readable, withinMs?: number): Promise<string> {
+  async run(host: Host, op: string, script: string, input?: Input, withinMs?: number): Promise<string> {
     const program = await this.start(host, script);
     const { stdin } = program.child;
     if (input === undefined) stdin.end();
-    else input.once("error", () => stdin.end()).pipe(stdin);
+    else void feed(stdin, input);
     const ended = await program.within(withinMs ?? (input === undefined ? scriptMs : uploadMs), program.ended);
-    input?.destroy();
+    if (input instanceof Readable) input.destroy();
     const printed = ended.out.split(`${mark}\n`)[1];
     if (ended.code === 0 && printed !== undefined) return printed;
     const context = { op: `${op} on ${host.name}`, message: lastWords(ended) };
@@ -229,6 +232,16 @@ export class Logins {
     if (this.#folder !== null) rmSync(this.#folder, { recursive: true, force: true });
     this.#folder = null;
   };
+}
+
+async function feed(stdin: Writable, input: Input): Promise<void> {
+  const write = (part: Uint8Array | string) => new Promise<boolean>((resolve) => stdin.write(part, (error) => resolve(!error)));
+  try {
+    for await (const part of input) if (!(await write(part))) return;
+  } catch {
+    // The script sees its input end early, and fails with its own message.
+  }
+  stdin.end();
 }
 
 const opOf = (host: Host): string => `log in to ${host.name}`;

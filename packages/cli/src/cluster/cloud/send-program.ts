@@ -4,9 +4,7 @@
  * The node's port is tried before each login. A machine that listens there has its program, from its image or from an earlier run, and
  * needs neither port 22 nor ssh.
  */
-import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
-import { Readable } from "node:stream";
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { asAnswer, remedies } from "@aether/cloud/internal/hosts/failure";
@@ -15,6 +13,7 @@ import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { lock, preamble, prepareHostScript, unpackScript } from "@aether/cloud/internal/hosts/scripts";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { installTimeoutMs } from "@aether/core/internal/config/package-script";
+import { readParts } from "@aether/system/internal/read-parts";
 import { prepareBundle } from "../../base/bundle/host-bundle.ts";
 import { openCloudHosts } from "../../base/provider/cloud-hosts.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
@@ -79,16 +78,17 @@ async function install({ folder, shell }: Bootstrap, logins: Logins, host: Host,
   if (processor === "") return;
   report("packing Aether");
   const bundle = await prepareBundle(host, folder, processor, { env: shell.env, report });
-  const input = Readable.from(readWithProgress(bundle.path, report), { objectMode: false });
+  const input = readWithProgress(bundle.path, report);
   await logins.run(host, "install Aether", preamble + lock + unpackScript(bundle.sha256), input);
 }
 
-async function* readWithProgress(path: string, report: Report): AsyncGenerator<Buffer> {
+async function* readWithProgress(path: string, report: Report): AsyncGenerator<Uint8Array> {
   const { size } = await stat(path);
-  const file = createReadStream(path);
-  for await (const part of file) {
-    report(`${Math.floor((10 * file.bytesRead) / size) * 10}% of ${Math.ceil(size / 2 ** 20)} MiB sent`);
-    yield part as Buffer;
+  let readBytes = 0;
+  for await (const part of readParts(path)) {
+    readBytes += part.length;
+    report(`${Math.floor((10 * readBytes) / size) * 10}% of ${Math.ceil(size / 2 ** 20)} MiB sent`);
+    yield part;
   }
 }
 

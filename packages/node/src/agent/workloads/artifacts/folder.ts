@@ -4,10 +4,11 @@
  * resumes. A file that gave an I/O error is set aside as HEX.unreadable.
  */
 import { createHash } from "node:crypto";
-import { appendFile, chmod, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
+import { appendFile, chmod, mkdir, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { digestPattern, hexOf, partBytes } from "@aether/core/internal/workloads/artifact/names";
 import { syncFile, syncFolder } from "@aether/system/internal/durable-file";
+import { readParts } from "@aether/system/internal/read-parts";
 
 /** Where an artifact can be read. `bytes` is the size of the whole, and `body` begins at `offset`. */
 export interface ArtifactSource {
@@ -198,20 +199,7 @@ export const proofOfFile = (path: string, tenant: string, signal?: AbortSignal):
   digestOfFile(path, signal, `${tenant}\n`);
 
 /** Each part is valid until the next is asked for. */
-export async function* partsOfFile(path: string, offset: number): AsyncGenerator<Uint8Array> {
-  const file = await open(path);
-  try {
-    const buffer = Buffer.allocUnsafe(partBytes);
-    for (let at = offset; ;) {
-      const { bytesRead } = await file.read(buffer, 0, partBytes, at);
-      if (bytesRead === 0) return;
-      at += bytesRead;
-      yield buffer.subarray(0, bytesRead);
-    }
-  } finally {
-    await file.close();
-  }
-}
+export const partsOfFile = (path: string, offset: number): AsyncGenerator<Uint8Array> => readParts(path, offset, partBytes);
 
 /** Regroups pieces of any size. Each part is valid until the next is asked for. */
 export async function* inParts(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
