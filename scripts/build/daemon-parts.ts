@@ -5,7 +5,7 @@
  */
 import { basename, dirname, join, resolve } from "node:path";
 import { build, transform, type BuildOptions, type Metafile, type Plugin } from "esbuild";
-import { parseSync } from "rolldown/utils";
+import { parseSync, Visitor, type ESTree } from "rolldown/utils";
 import { finishText } from "./bundle-text.ts";
 import { packText } from "./packed.ts";
 
@@ -38,7 +38,7 @@ export async function splitDaemon(entry: string, startModules: readonly string[]
   const texts = new Map(outputFiles.map(({ path, text }) => [path, text]));
   const atStart = listStartChunks(metafile, [entry, ...startModules], root);
   const reassigned = new Map(
-    [...texts].filter(([path]) => path.endsWith(".js")).map(([path, text]) => [path, listReassigned(text)]),
+    [...texts].filter(([path]) => path.endsWith(".js")).map(([path, text]) => [path, listReassigned(path, text)]),
   );
 
   async function load(path: string): Promise<string> {
@@ -74,29 +74,37 @@ function listStartChunks({ outputs }: Metafile, modules: readonly string[], root
   return new Set([...chunks].map((chunk) => resolve(root, chunk)));
 }
 
-/**
- * What is assigned, in code as esbuild prints it. A text that looks like an assignment only keeps a chunk plain. Walking the syntax trees
- * would take seconds of every build.
- */
-const assignments: readonly RegExp[] = [
-  /(?<![.#\w$]|\b(?:var|let|const) )[\w$]+(?= (?:[-+*/%^|&?]{0,2}|<<|>>>?)= |\+\+|--)/g,
-  // Not an option in a sentence.
-  /(?<=\+\+|--)[\w$]+\b(?! [\w$])/g,
-  /(?<=\bfor (?:await )?\()[\w$]+(?= (?:of|in) )/g,
-  // Destructuring.
-  /(?<=^ +|=> |\()[[{].*[\]}](?= = )/gm,
-];
+/** The names that a chunk assigns after their declaration. esbuild gives no inner variable the name of one at the top. */
+function listReassigned(path: string, text: string): ReadonlySet<string> {
+  const names = new Set<string>();
+  const add = (target: ESTree.Node | null): void => listTargets(target).forEach((name) => names.add(name));
+  new Visitor({
+    AssignmentExpression: ({ left }) => add(left),
+    UpdateExpression: ({ argument }) => add(argument),
+    ForInStatement: ({ left }) => add(left),
+    ForOfStatement: ({ left }) => add(left),
+  }).visit(parseSync(path, text, { sourceType: "module" }).program);
+  return names;
+}
 
-/**
- * The variables at the top of a chunk that a function assigns. esbuild gives no inner variable such a name, and it indents a function's body
- * unless that follows an arrow.
- */
-function listReassigned(text: string): ReadonlySet<string> {
-  const bodies = text.match(/^ .*|=>.*/gm)?.join("\n") ?? "";
-  const targets = assignments.flatMap((pattern) => bodies.match(pattern) ?? []);
-  const assigned = new Set(targets.join(" ").match(/[\w$]+/g));
-  const declared = Array.from(text.matchAll(/^var (?:([\w$]+) = |([\w$, ]+);)/gm), (found) => found[1] ?? found[2]!.split(", "));
-  return assigned.intersection(new Set(declared.flat()));
+/** The variables that the left side of an assignment sets. */
+function listTargets(target: ESTree.Node | null): readonly string[] {
+  switch (target?.type) {
+    case "Identifier":
+      return [target.name];
+    case "ArrayPattern":
+      return target.elements.flatMap(listTargets);
+    case "ObjectPattern":
+      return target.properties.flatMap(listTargets);
+    case "Property":
+      return listTargets(target.value);
+    case "AssignmentPattern":
+      return listTargets(target.left);
+    case "RestElement":
+      return listTargets(target.argument);
+    default:
+      return [];
+  }
 }
 
 /**
