@@ -3,6 +3,7 @@
  * something changes that it has read (docs/internals/controllers.md).
  */
 import type { Command } from "./command.ts";
+import { finish, type Steps } from "./steps.ts";
 import { byName, type Due, type Table, type World } from "./world.ts";
 
 /** Why a controller runs. */
@@ -47,8 +48,23 @@ export function reviewEach<T>(
   tables: readonly Table<never>[],
   review: (id: string) => readonly T[],
 ): readonly T[] {
+  return finish(reviewInSteps(world, wakeup, tables, review));
+}
+
+/** {@link reviewEach} with a step for each subject, for reviews that are costly and that one change may cause by the hundred. */
+export function* reviewInSteps<T>(
+  world: World,
+  wakeup: Wakeup,
+  tables: readonly Table<never>[],
+  review: (id: string) => readonly T[],
+): Steps<readonly T[]> {
   const subjects = subjectsOf(world, wakeup, tables);
-  return subjects.outdated.flatMap((id) => subjects.review(id, () => review(id)));
+  const results: T[] = [];
+  for (const id of subjects.outdated) {
+    results.push(...subjects.review(id, () => review(id)));
+    yield;
+  }
+  return results;
 }
 
 /** For a controller that chooses the time of each review itself. A second call in a pass for the same tables throws. The ids are sorted. */

@@ -1,6 +1,7 @@
 /** The form of a controller that has observations, memory or effects (docs/internals/controllers.md). */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Controller, Wakeup } from "@aether/core/internal/kernel/controller";
+import type { Steps } from "@aether/core/internal/kernel/steps";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Role } from "@aether/raft/internal/types";
 import type { Answer } from "@aether/store/internal/types";
@@ -24,8 +25,11 @@ export interface NodeController {
 }
 
 export interface Reconciler {
-  /** One pass; never two at once. The commands are treated as those of core's `Controller`. `now` is cluster time. */
-  reconcile(wakeup: Wakeup, now: number): readonly Command[] | Promise<readonly Command[]>;
+  /**
+   * One pass; never two at once. The commands are treated as those of core's `Controller`. `now` is cluster time.
+   * A pass in steps may be spread over several turns of the event loop, so rows may change between two steps.
+   */
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] | Promise<readonly Command[]> | Steps<readonly Command[]>;
   /** Aborts effects and unsubscribes. A pass may still be running. The runner's `stop` waits for the result. */
   stop?(): void | Promise<void>;
 }

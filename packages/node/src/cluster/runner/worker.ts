@@ -4,6 +4,7 @@
  */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Wakeup } from "@aether/core/internal/kernel/controller";
+import type { Steps } from "@aether/core/internal/kernel/steps";
 import { ChangeFeed, type Change } from "@aether/core/internal/kernel/subscriptions/change-feed";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
@@ -11,9 +12,10 @@ import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import { Alarm } from "./alarm.ts";
 import { BackOff } from "./back-off.ts";
-import { CommandWindow } from "./command-window.ts";
+import { CommandWindow, inFlightMax } from "./command-window.ts";
 import type { NodeController, Reconciler } from "./controller.ts";
 import { ControllerReads } from "./controller-reads.ts";
+import { Slices } from "./slices.ts";
 
 export interface WorkerParts {
   /** This member's name: the actor of all commands. */
@@ -64,6 +66,7 @@ export class Worker {
   readonly #reconciler: Reconciler;
   /** Submits the controller's commands in order, with a limit on how many are in flight. */
   readonly #window: CommandWindow;
+  readonly #slices: Slices;
   /**
    * `asked`: the controller's own `wakeIn`. `pass`: a pass that waits for `#notBefore`. `retry`: the repetition of failed passes. `sweep`: a
    * sweep that a change has made necessary.
@@ -90,7 +93,10 @@ export class Worker {
     this.#feed = feed;
     this.#parts = parts;
     const actor = { name: parts.node, role: "member" } as const;
-    this.#window = new CommandWindow((command, done) => parts.store.submit({ command, actor, request: null }, done));
+    this.#slices = new Slices(parts.timers);
+    const send = (command: Command, done: (answer: Answer) => void) =>
+      parts.store.submit({ command, actor, request: null }, done);
+    this.#window = new CommandWindow(send, inFlightMax, this.#slices);
     this.#alarms = {
       asked: new Alarm(parts.timers, () => this.wake()),
       pass: new Alarm(parts.timers, () => void this.#pass()),
@@ -191,7 +197,8 @@ export class Worker {
     if (isSweep) this.#alarms.sweep.clear();
     try {
       const now = clock.now();
-      const commands = await this.#reconciler.reconcile(this.#wakeupFor(backlog, now), now);
+      const pass = this.#reconciler.reconcile(this.#wakeupFor(backlog, now), now);
+      const commands = await ("next" in pass ? this.#runSteps(pass) : pass);
       if (!isSweep && this.#active) this.#alarms.sweep.within(this.#reads.sweepInMs(backlog.nouns));
       if (commands.length > 0 && !(await this.#submitAll(commands))) this.#keepForRetry(backlog);
       else if (this.#failed === null) this.#backOff.done();
@@ -204,6 +211,15 @@ export class Worker {
     this.#busy = false;
     if (this.#woken) this.#schedulePass();
     else this.#isAudited = false;
+  }
+
+  async #runSteps(steps: Steps<readonly Command[]>): Promise<readonly Command[]> {
+    while (this.#active) {
+      const step = this.#slices.spend(() => steps.next());
+      if (step.done === true) return step.value;
+      if (this.#slices.isUsedUp) await this.#slices.next();
+    }
+    return [];
   }
 
   #wakeupFor({ changed, sweep, audit }: Backlog, now: number): Wakeup {

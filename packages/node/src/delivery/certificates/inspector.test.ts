@@ -4,6 +4,7 @@ import { certificateEnding } from "@aether/core/internal/delivery/certificate/co
 import { certificates } from "@aether/core/internal/delivery/certificate/state";
 import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
+import { runPass } from "../../cluster/runner/testing/run-pass.ts";
 import { routingOf } from "../../agent/delivery/ingress/testing/instance.ts";
 import { deriveCa } from "../../base/pki/cluster-ca.ts";
 import { certificateInspector } from "./inspector.ts";
@@ -30,7 +31,7 @@ async function inspected(host: string, pem: string | null) {
     wakeIn: () => undefined,
     submit: () => expect.unreachable(),
   });
-  const pass = async () => inspector.reconcile({ sweep: true, changed: new Set(), due: [] }, Date.now());
+  const pass = async () => runPass(inspector, { sweep: true, changed: new Set(), due: [] }, Date.now());
   for (const command of await pass()) bench.try(command, leader);
   expect(await pass()).toEqual([]);
   const { row } = bench.world.get(certificates, host) ?? expect.unreachable();

@@ -2,6 +2,7 @@
 import { ReconcileService } from "@aether/core/internal/delivery/application/commands";
 import { planService } from "@aether/core/internal/delivery/application/plan";
 import { services } from "@aether/core/internal/delivery/application/state";
+import type { Command } from "@aether/core/internal/kernel/command";
 import { subjectsOf } from "@aether/core/internal/kernel/controller";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 
@@ -12,10 +13,11 @@ export const serviceController: NodeController = {
   start({ world, wakeIn }) {
     const againAt = new Map<string, number>();
     return {
-      reconcile(wakeup, now) {
+      *reconcile(wakeup, now) {
         const due = [...againAt].flatMap(([name, at]) => (at <= now ? [name] : []));
         const { outdated, review } = subjectsOf(world, wakeup, [services]);
-        const commands = [...new Set([...outdated, ...due])].toSorted().flatMap((name) => {
+        const commands: Command[] = [];
+        for (const name of [...new Set([...outdated, ...due])].toSorted()) {
           const plan = review(name, () => {
             const service = world.get(services, name);
             return service === undefined ? { events: [], againAt: Infinity } : planService(world, service, now);
@@ -24,8 +26,9 @@ export const serviceController: NodeController = {
           const at = plan.events.length > 0 ? now + recheckMs : plan.againAt;
           if (at === Infinity) againAt.delete(name);
           else againAt.set(name, at);
-          return plan.events.length > 0 ? [ReconcileService.of(name, {})] : [];
-        });
+          if (plan.events.length > 0) commands.push(ReconcileService.of(name, {}));
+          yield;
+        }
         if (againAt.size > 0) wakeIn(Math.min(...againAt.values()) - now);
         return commands;
       },

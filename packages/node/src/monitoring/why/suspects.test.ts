@@ -8,6 +8,7 @@ import { listFindings } from "@aether/core/internal/monitoring/finding/list";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { WorkloadRestarted } from "@aether/core/internal/workloads/workload/events";
 import { describe, expect, it } from "vitest";
+import { runPass } from "../../cluster/runner/testing/run-pass.ts";
 import type { ControllerContext } from "../../cluster/runner/controller.ts";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { causeController } from "./cause-controller.ts";
@@ -252,7 +253,7 @@ describe("an alert", () => {
     await site.pass(30_000);
     const context = { world: site.world, wake: () => undefined } as unknown as ControllerContext;
     const controller = causeController(site.source, site.trafficOf).start(context);
-    for (const command of await controller.reconcile({ changed: new Set(), due: [], sweep: false }, site.clock.now()))
+    for (const command of await runPass(controller, { changed: new Set(), due: [], sweep: false }, site.clock.now()))
       expect(site.refusal(command, { name: "n1", role: "member" })).toBe("accepted");
   }
 

@@ -5,6 +5,7 @@ import { auditGate, auditSinks } from "@aether/core/internal/sites/audit-sink/st
 import { memberOf, operator, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { expect, it } from "vitest";
+import { runPass } from "../../cluster/runner/testing/run-pass.ts";
 import { auditShipper } from "./shipper.ts";
 
 /** A leader with a virtual clock. Like the real one, it writes a checkpoint a minute after anything else. */
@@ -49,7 +50,7 @@ class Leader {
         this.append([{ type: "CheckpointRecorded", v: 1, id: "home" }]);
         this.#signed = this.log.length;
       }
-      for (const command of await this.#reconciler.reconcile({ changed: new Set(), due: [], sweep: false }, 0))
+      for (const command of await runPass(this.#reconciler, { changed: new Set(), due: [], sweep: false }, 0))
         this.#apply(command);
       await turn();
     }

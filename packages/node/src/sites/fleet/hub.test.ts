@@ -12,6 +12,7 @@ import { listedSite, showSite } from "@aether/core/internal/sites/fleet/show";
 import { siteReports } from "@aether/core/internal/sites/fleet/state";
 import type { Envelope } from "@aether/core/internal/sites/fleet/statement";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
+import { runPass } from "../../cluster/runner/testing/run-pass.ts";
 import type { ControllerContext } from "../../cluster/runner/controller.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { changesInBurst, Intake } from "./intake.ts";
@@ -77,7 +78,7 @@ class Hub {
     const controller = silenceController(this.members[member]!.heartbeats).start(context);
     let sweep = true;
     return async () => {
-      const commands = await controller.reconcile({ changed: new Set(), due: [], sweep }, this.now);
+      const commands = await runPass(controller, { changed: new Set(), due: [], sweep }, this.now);
       for (const command of commands) this.decide(command, memberOf("n1"));
       sweep = false;
     };

@@ -14,6 +14,7 @@ import { sealedSample } from "@aether/core/internal/workloads/secret/testing/sam
 import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished } from "vitest";
 import { clusters } from "@aether/core/internal/cluster/cluster/state";
+import { runPass } from "../../cluster/runner/testing/run-pass.ts";
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { resealController } from "./reseal.ts";
 import { keyIdOf } from "./seal.ts";
@@ -172,7 +173,7 @@ it("a rotation reseals all values, damaged ones included, and restarts nothing",
   const controller = resealController(during.keyring).start(context);
   const left: number[] = [];
   while (left.length < 2) {
-    for (const command of await controller.reconcile({ changed: new Set(), due: [], sweep: false }, 0))
+    for (const command of await runPass(controller, { changed: new Set(), due: [], sweep: false }, 0))
       m.try(command, memberOf("n1"));
     left.push(countSealedBy(m.world, keyIdOf(caKeys.old)));
   }

@@ -5,6 +5,7 @@ import { secretStoreOutages } from "@aether/core/internal/workloads/secret-store
 import { secretVersions } from "@aether/core/internal/workloads/secret-version/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished } from "vitest";
+import { runPass } from "../../cluster/runner/testing/run-pass.ts";
 import { SecretFault } from "./fault.ts";
 import { MemberSecrets } from "./service.ts";
 import { caKeys, SecretMarket } from "./testing/secret-market.ts";
@@ -36,7 +37,7 @@ function lead(m: SecretMarket, versionOf: VersionPorts["versionOf"], hangs = "")
     while (wakeAt <= until) {
       now = wakeAt;
       wakeAt = Infinity;
-      for (const command of await controller.reconcile({ changed: new Set(changed.splice(0)), due: [], sweep }, 0))
+      for (const command of await runPass(controller, { changed: new Set(changed.splice(0)), due: [], sweep }, 0))
         expect(m.try(command, memberOf("n1"))).not.toHaveProperty("rejected");
       sweep = false;
       await Promise.allSettled(reads.splice(0));
