@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { services } from "../../delivery/application/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Identity } from "../../kernel/event.ts";
+import type { Registry } from "../../kernel/registry.ts";
 import { finish } from "../../kernel/steps.ts";
 import { forwardingWorld } from "../../kernel/world.ts";
 import { planFleet } from "../../metal/fleet-file/plan.ts";
@@ -233,6 +234,34 @@ it("gets no event past the guard of a command", () => {
   const request = { objects: objectsIn(everyKind, bench.world, operator) };
   const planned = finish(planObjects(guarded, bench.world, request, { actor: operator, at: 1, bits: "" }));
   expect(planned).toMatchObject({ events: [], plan: { changes: [], faults: { length: 8 } } });
+});
+
+describe("an unchanged workload", () => {
+  const files = { "web.toml": workloadText(), "api.toml": workloadText() };
+
+  it("costs no decision", () => {
+    bench.applyFiles(files);
+    const decided: string[] = [];
+    const counting: Registry = {
+      ...registry,
+      command: (type) => ({
+        ...registry.command(type)!,
+        decide(world, command, context) {
+          decided.push(command.id);
+          return registry.command(type)!.decide(world, command, context);
+        },
+      }),
+    };
+    const objects = objectsIn({ ...files, "api.toml": workloadText("instances = 2") }, bench.world, operator);
+    finish(planObjects(counting, bench.world, { objects }, { actor: operator, at: 1, bits: "" }));
+    expect(decided).toEqual(["api"]);
+  });
+
+  it("still gets the constraints of a policy that has come since", () => {
+    bench.applyFiles(files);
+    const policy = { "fleet.toml": '[classes.worker]\n[service_policies.all]\nclasses = ["worker"]' };
+    expect(bench.plan({ ...files, ...policy }).slice(-2)).toEqual(["change workload api", "change workload web"]);
+  });
 });
 
 describe("pruning", () => {

@@ -23,7 +23,7 @@ import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { hasStakes } from "../../cluster/consent/shapes.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import type { ObjectKind } from "../object/kind.ts";
+import type { DeclareOptions, ObjectKind } from "../object/kind.ts";
 import { inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
 import { idOf, objectText, type DeclaredObject, type Named } from "../object/object.ts";
 import { findOwnership } from "../ownership/decide.ts";
@@ -206,9 +206,7 @@ function* attemptDeclarations(
     const refused: { readonly object: DeclaredObject; readonly rejection: Rejection }[] = [];
     for (const object of pending) {
       if (refused.length === faultsMax || attempt.eventBytes > changesBytesMax) break;
-      const kind = kindNamed(object.kind) as ObjectKind;
-      const commands = kind.declare?.(object.name, object.spec, options) ?? [];
-      const outcome = attempt.change(kind, object.name, commands, asNamedNow(attempt.draft, actor, object).name);
+      const outcome = attemptDeclaration(attempt, object, options);
       if (!("rejected" in outcome)) noteOutcome(attempt, world, object, outcome[0], options.prune);
       // What is there just so already is no fault, even if its caller could not declare it today.
       else if (!isSameJson(readVisible(world, attempt.context.actor, object), object.spec ?? false))
@@ -219,6 +217,21 @@ function* attemptDeclarations(
     if (isLast) for (const { object, rejection } of refused) attempt.fault(object, rejection);
     pending = isLast ? [] : refused.map(({ object }) => object);
   }
+}
+
+/** Returns the answers of the object's commands. */
+function attemptDeclaration(attempt: Attempt, object: DeclaredObject, options: DeclareOptions): readonly unknown[] | Rejection {
+  const kind = kindNamed(object.kind) as ObjectKind;
+  if (isUnchanged(kind, object, options)) return [];
+  const commands = kind.declare?.(object.name, object.spec, options) ?? [];
+  return attempt.change(kind, object.name, commands, asNamedNow(attempt.draft, options.actor, object).name);
+}
+
+/** Most objects of a large plan are unchanged. Their commands would be parsed, checked and guarded only to write nothing. */
+function isUnchanged(kind: ObjectKind, object: DeclaredObject, { world, actor }: DeclareOptions): boolean {
+  if (kind.staysAsRead === undefined) return false;
+  const stored = readVisible(world, actor, object);
+  return stored !== undefined && isSameJson(stored, object.spec) && kind.staysAsRead(world, actor, object.name, stored);
 }
 
 function noteOutcome(

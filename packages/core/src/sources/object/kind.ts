@@ -24,6 +24,8 @@ export interface ObjectKind<S = unknown> {
   tenantOf?(spec: S): string | undefined;
   /** The commands are not parsed yet: `spec` is from outside. Absent for the kinds of fleet files, which `ApplyFleet` takes together. */
   declare?(name: string, spec: unknown, options: DeclareOptions): readonly Command[];
+  /** Whether declaring what `read` has given would change nothing. A plan then need not try the commands. */
+  staysAsRead?(world: World, actor: Identity, name: string, spec: S): boolean;
   /** The name of the object that this declaration renames to `name`, if there is one. */
   formerName?(world: World, actor: Identity, name: string, spec: unknown): string | undefined;
   /** Absent: pruning keeps such objects. */

@@ -27,6 +27,7 @@ import { Tenant } from "../../workloads/tenant/events.ts";
 import { defaultPolicy } from "../../workloads/tenant/policy.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
 import { DeclareWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
+import { keepsStoredSpec } from "../../workloads/workload/declare.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { applicationKind } from "./application.ts";
@@ -89,6 +90,7 @@ const workload: ObjectKind<WorkloadSpec> = {
   namesIn: (world, name) => world.by(workloads, "tenant", name).map(({ id }) => id),
   tenantOf: (spec) => spec.tenant,
   declare: (name, spec) => [DeclareWorkload.unparsed(name, { spec: spec as WorkloadSpec })],
+  staysAsRead: keepsStoredSpec,
   remove: (_world, name) => [RemoveWorkload.of(name, {})],
 };
 

@@ -52,18 +52,10 @@ export function declareWorkload(
   isClone = false,
 ): Decision {
   const { actor } = context;
-  // A tenant's person need not name the tenant. A spec that names another one keeps it, and is refused below.
-  const tenant = tenantOf(actor);
-  const withTenant = tenant === undefined ? given : { tenant, ...given };
   const revoked = actorRefusal(world, context);
   if (revoked !== null) return revoked;
-
-  // Service policies add their constraints to the spec, or refuse it if no node could meet them all. A tenant's own refusal comes first.
-  const constrained = underPolicies(world, withTenant);
-  if ("rejected" in constrained) return tenantRefusal(world, actor, id, withTenant) ?? constrained;
-  // So does it here, where a refusal may list the names of the spec's tenant.
-  const spec = bindWorkload(world, id, constrained);
-  if ("rejected" in spec) return tenantRefusal(world, actor, id, constrained) ?? spec;
+  const spec = completeSpec(world, actor, id, given);
+  if ("rejected" in spec) return spec;
 
   // Only a deployment may declare a part of an application, or take the name of one.
   const refusal =
@@ -81,6 +73,25 @@ export function declareWorkload(
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
   const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
   return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };
+}
+
+/** Whether declaring this spec would leave the stored one as it is. A policy or a service that has come since may change the same spec. */
+export function keepsStoredSpec(world: World, actor: Identity, id: string, given: WorkloadSpec): boolean {
+  const spec = completeSpec(world, actor, id, given);
+  return !("rejected" in spec) && isSameJson(spec, world.get(workloads, id)?.row.spec);
+}
+
+/** Adds what the cluster decides: the tenant, the constraints of policies, and the bindings of names. */
+function completeSpec(world: World, actor: Identity, id: string, given: WorkloadSpec): WorkloadSpec | Rejection {
+  // A tenant's person need not name the tenant. A spec that names another one keeps it, and is refused later.
+  const tenant = tenantOf(actor);
+  const withTenant = tenant === undefined ? given : { tenant, ...given };
+  // Service policies add their constraints to the spec, or refuse it if no node could meet them all. A tenant's own refusal comes first.
+  const constrained = underPolicies(world, withTenant);
+  if ("rejected" in constrained) return tenantRefusal(world, actor, id, withTenant) ?? constrained;
+  // So does it here, where a refusal may list the names of the spec's tenant.
+  const spec = bindWorkload(world, id, constrained);
+  return "rejected" in spec ? (tenantRefusal(world, actor, id, constrained) ?? spec) : spec;
 }
 
 /** A template that only words the present one differently is declared in the present wording, and then reworded in place. */
