@@ -89,3 +89,41 @@ it("only a deployment that is not waited for tells how to learn whether it serve
   expect(endOf()).toBe("to learn whether it serves: deploy with --wait, or: aether why notes\n");
   expect(endOf("wait")).toBe("");
 });
+
+it("many releases cost few requests: those that have ended are not polled, and their services come in one list", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const names = Array.from({ length: 100 }, (_, n) => `web-${n}`);
+  const slowEndsAt = performance.now() + 900;
+  const show = (id: string) => {
+    const isSlow = id === "web-0.4" && performance.now() < slowEndsAt;
+    return { ...completed, id, service: id.split(".")[0], state: isSlow ? "draining" : "completed" };
+  };
+  const services = names.map((name, n) => ({ ...running, name, total: n < 3 ? 1 : 0, addresses: [`http://${name}/`] }));
+  const asked: string[] = [];
+  const api = {
+    call: async (_method: string, path: string) => {
+      const { pathname, searchParams } = new URL(path, "https://member");
+      const [, , list = "", id = ""] = pathname.split("/");
+      asked.push(list);
+      if (list === "deployment-details") return { deployments: searchParams.get("ids")?.split(",").map(show) };
+      return list === "deployments" ? show(id) : null;
+    },
+    bytes: async () => {
+      asked.push("all services");
+      return [Buffer.from(`${JSON.stringify({ index: 1, services })}\n`)];
+    },
+  };
+  let stdout = "";
+  const shell = { out: (text: string) => (stdout += text), err: () => undefined };
+  const call = { switched: () => false, duration: () => undefined };
+  const ids = names.map((name) => `${name}.4`);
+  const ended = followToConclusion({ connection: { api }, call, shell } as unknown as Following, ids, "end");
+  await vi.runAllTimersAsync();
+  await ended;
+  expect(stdout.match(/http.*/g)).toEqual(names.map((name) => `http://${name}/`));
+  expect(asked.filter((list) => list !== "deployments")).toEqual([
+    ...["deployment-details", "deployment-details", "all services"],
+    ...["workloads", "workloads", "workloads"],
+  ]);
+});

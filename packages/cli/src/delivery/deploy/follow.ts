@@ -2,6 +2,7 @@
 import type { DeploymentShown, DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 import { isTakenAlong } from "@aether/core/internal/delivery/deployment/joint-rollback";
 import { isFinal, states } from "@aether/core/internal/delivery/deployment/transitions";
+import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { awaitServing, failIfDown, failsRequests, servingMs } from "../../base/placement/await-serving.ts";
@@ -14,6 +15,7 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readEachDeployment, readService } from "./targets.ts";
+import { readResults } from "./results.ts";
 import { instanceLine, nextText, rollbackCommand, stateLine, stuckText } from "./text.ts";
 import { formatUnfitNodes, giveUpIfUnrunnable } from "./unrunnable.ts";
 import { publishedPortLines } from "./published-ports.ts";
@@ -69,7 +71,7 @@ export async function followUntil<A>(
 }
 
 async function followDeployments(following: Following, ids: readonly string[], goal: Goal): Promise<readonly DeploymentShown[]> {
-  const read = () => readEachDeployment(following.connection.api, ids);
+  const read = deploymentReader(following.connection.api, ids);
   if (following.call.switched("detach")) return await read();
   const progressLine = progressLines(following.shell.errIsTerminal);
   const noted = new Set<string>();
@@ -107,6 +109,18 @@ async function followDeployments(following: Following, ids: readonly string[], g
       return isOver || rests || (waitsForStart && goal !== "end") ? { ready: all } : { waiting: progressLine(all, tell) };
     },
   );
+}
+
+/** Gives all deployments in the order of the ids. One that has ended no longer changes, and is not asked for again. */
+function deploymentReader(api: Api, ids: readonly string[]): () => Promise<readonly DeploymentShown[]> {
+  const known = new Map<string, DeploymentShown>();
+  const hasEnded = (deployment: DeploymentShown | undefined): boolean => deployment !== undefined && isFinal(deployment.state);
+  return async () => {
+    const open = ids.filter((id) => !hasEnded(known.get(id)));
+    const read = await readEachDeployment(api, open);
+    for (const [at, id] of open.entries()) known.set(id, read[at] as DeploymentShown);
+    return ids.flatMap((id) => known.get(id) ?? []);
+  };
 }
 
 /** Tells each change of an instance once. At first it tells only of the instances that are being replaced. */
@@ -188,15 +202,13 @@ async function conclude(
   }
   if (call.output === "json") return await check(all);
   const outcomes: { readonly lines: readonly string[]; readonly addresses: readonly string[] }[] = [];
-  for (const one of all) {
-    const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;
+  for (const { deployment: one, service, workload } of await readResults(connection.api, all)) {
     if (service?.state === "stopped")
       shell.err(
         `note: ${service.fullName ?? service.name} stays stopped; to run the release: aether app start ${service.fullName ?? service.name}\n`,
       );
     const isUnserved = service !== null && service.routes.length > 0 && service.addresses.length === 0;
     if (isUnserved) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
-    const workload = service === null ? null : await orNull(readWorkload(connection.api, one.workload));
     if (workload !== null) shell.err(formatUnfitNodes(workload));
     const ports = workload === null ? [] : publishedPortLines(workload);
     outcomes.push({ lines: [stateLine(one), nextText(one) ?? [], ports].flat(), addresses: service?.addresses ?? [] });
