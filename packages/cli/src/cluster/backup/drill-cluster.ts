@@ -146,12 +146,12 @@ export class DrillCluster {
         this.shell,
         this.steps,
       );
-      const made = await this.backUp();
+      const [made, backedUp] = await Promise.all([this.backUp(), readDesiredState(reader, commit)]);
       const again = await BackupReader.open(join(this.cluster.nodes, "n1", "data", "backup.git"), registry);
       const state = {
         commit,
         clusterId,
-        ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)),
+        ...compare(backedUp, await readDesiredState(again, made)),
       };
       if (!("recovery" in source)) return state;
       if (!state.sound) return { ...state, why: `${state.why}; ${volumesSkipped}` };
