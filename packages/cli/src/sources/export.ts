@@ -1,5 +1,6 @@
 /** `aether export`. Without an object and --to it prints the fleet file. */
-import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { writeFileSync } from "node:fs";
+import { mkdir, readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import * as Schema from "effect/Schema";
 import { passwordFolder } from "@aether/core/internal/sources/file/password-files";
@@ -83,6 +84,7 @@ async function writeFiles(folder: string, files: Exported["files"]): Promise<voi
   for (const file of files) {
     const path = join(folder, file.name);
     if (isPrivate(file)) await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    await writeFile(path, file.text, isPrivate(file) ? { mode: 0o600 } : { flag: "wx" });
+    // It blocks, as there may be thousands.
+    writeFileSync(path, file.text, isPrivate(file) ? { mode: 0o600 } : { flag: "wx" });
   }
 }

@@ -100,9 +100,11 @@ export async function pinnedSpec(
   }
   // A git source stores what its file says, and its plan must show the same.
   const isChosenHere = !asCommit && file.processors === undefined && sources.length > 0 && inferKind(file) !== "vm";
-  const content = toSpec(file, pinned).template;
-  const chosen = isChosenHere ? chooseProcessors(content, await runningTemplate(), onlyOn, await processors()) : undefined;
-  const spec = await fitToLevel(toSpec(chosen === undefined ? file : { ...file, processors: chosen }, pinned), file, level);
+  const written = toSpec(file, pinned);
+  const chosen = isChosenHere
+    ? chooseProcessors(written.template, await runningTemplate(), onlyOn, await processors())
+    : undefined;
+  const spec = await fitToLevel(chosen === undefined ? written : toSpec({ ...file, processors: chosen }, pinned), file, level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };

@@ -1,5 +1,5 @@
 /** What all kinds of TOML file share: a text becomes a tree, and a fault at a path of the tree becomes an error at a line. */
-import { KeyTooLarge, scanPositions, type Path, type Position, type Positions } from "./positions.ts";
+import { findPositions, KeyTooLarge, type Path, type Position, type Positions } from "./positions.ts";
 import { parseTomlText } from "./text.ts";
 
 export type Table = Record<string, unknown>;
@@ -43,7 +43,7 @@ export function parseTomlFile(
   const parsed = parseTomlText(text);
   if ("fault" in parsed) return { error: { ...parsed.fault, key: "", expected: hints.notToml(parsed.fault.expected) } };
   try {
-    return { tree: parsed.tree, positions: scanPositions(parsed.text) };
+    return { tree: parsed.tree, positions: findPositions(parsed.text, parsed.tree) };
   } catch (error) {
     if (!(error instanceof KeyTooLarge)) throw error;
     return { error: { ...error.position, key: "", message: error.message, expected: hints.keyTooLarge } };

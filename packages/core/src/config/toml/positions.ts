@@ -33,6 +33,21 @@ export class KeyTooLarge extends Error {
   }
 }
 
+/** {@link scanPositions} for the text of this tree. Most files have no fault, so the text is scanned only when a position is asked for. */
+export function findPositions(text: string, tree: object): Positions {
+  if (!isWithinLimits(tree, 0, -1)) return scanPositions(text);
+  let scanned: Positions | undefined;
+  const positions = (): Positions => (scanned ??= scanPositions(text));
+  return { of: (path) => positions().of(path), has: (path) => positions().has(path) };
+}
+
+/** `depth` and `chars` are those of the value's path, written with dots. */
+function isWithinLimits(value: unknown, depth: number, chars: number): boolean {
+  if (depth > keyLimits.depth || chars > keyLimits.chars) return false;
+  if (typeof value !== "object" || value === null) return true;
+  return Object.entries(value).every(([name, inner]) => isWithinLimits(inner, depth + 1, chars + 1 + name.length));
+}
+
 /** Throws {@link KeyTooLarge} at the first path beyond {@link keyLimits}. */
 export function scanPositions(text: string): Positions {
   const found = new Map<string, Position>();

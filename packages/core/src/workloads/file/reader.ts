@@ -209,9 +209,11 @@ export class WorkloadReader extends TableReader<Key | Section> {
 function namesSecretInCommand(written: unknown, keys: Readonly<Record<string, Key | Section>>): boolean {
   if (Array.isArray(written)) return written.some((entry) => namesSecretInCommand(entry, keys));
   if (!isTable(written)) return false;
-  return Object.entries(keys).some(([name, key]) => {
-    if ("keys" in key) return namesSecretInCommand(written[name], key.keys);
-    const words = key.isCommand === true ? [written[name]].flat() : [];
+  return Object.entries(written).some(([name, value]) => {
+    const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
+    if (key === undefined) return false;
+    if ("keys" in key) return namesSecretInCommand(value, key.keys);
+    const words = key.isCommand === true ? [value].flat() : [];
     return words.some((word) => typeof word === "string" && /(?<!\$)\$\{secrets:/.test(word));
   });
 }

@@ -33,23 +33,28 @@ export function nextDueTime({ cron, timeZone }: Schedule, after: number): number
 }
 
 export function cronFault(cron: string): CronFault | undefined {
-  if (nextDueTime({ cron, timeZone: "UTC" }, 0) !== null) return undefined;
   const reading = readCron(cron);
-  return "message" in reading
-    ? reading
-    : { message: "the schedule never comes due: its months have no such day", hint: "write L for a month's last day" };
+  if ("message" in reading) return reading;
+  if ("everyMs" in reading || makeCron(reading.fields).nextRun(DateTime.toDateUtc(DateTime.makeUnsafe(0))) !== null)
+    return undefined;
+  return { message: "the schedule never comes due: its months have no such day", hint: "write L for a month's last day" };
 }
 
 export const isTimeZone = (timeZone: string): boolean => Option.isSome(DateTime.zoneFromString(timeZone));
 
 function makeCalendar(fields: readonly string[]): Calendar {
+  const cron = makeCron(fields);
+  return { cron, isHourly: new CronPattern(cron.getPattern() ?? "", undefined, cron.options).hour.every(Boolean) };
+}
+
+function makeCron(fields: readonly string[]): Cron {
   const [days = "", , weekdays = ""] = fields.slice(-3);
   // A step over the weekdays goes on to 7, which is Sunday. `croner` would stop at Saturday.
   const upToSunday = weekdays.replaceAll(/(?<=^|,)(\w+)\//g, "$1-7/");
   const pattern = [...fields.slice(0, -1), upToSunday].join(" ");
   // As in every cron, a day must match both fields if one begins with `*`, and otherwise either.
   const options = { utcOffset: 0, sloppyRanges: true, domAndDow: days.startsWith("*") || weekdays.startsWith("*") };
-  return { cron: new Cron(pattern, options), isHourly: new CronPattern(pattern, undefined, options).hour.every(Boolean) };
+  return new Cron(pattern, options);
 }
 
 /**
