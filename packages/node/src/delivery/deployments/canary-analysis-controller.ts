@@ -4,6 +4,7 @@ import { awaitsInstances } from "@aether/core/internal/delivery/application/stag
 import { JudgeDeployment, NoteCounters } from "@aether/core/internal/delivery/deployment/commands";
 import { deployments, type Deployment } from "@aether/core/internal/delivery/deployment/state";
 import type { Command } from "@aether/core/internal/kernel/command";
+import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { sidesMax } from "@aether/core/internal/delivery/routing/bounds";
@@ -30,6 +31,18 @@ export const canaryAnalysisController = (ports: {
   name: "verdicts",
   start({ world, wakeIn, wake }) {
     let watches = new Map<string, Watch>();
+    /** The deployments that await instances. A pass skips them until something changes that they have read. */
+    const awaiting = new Set<string>();
+
+    function reviewAwaiting(wakeup: Wakeup): void {
+      const { outdated, review } = subjectsOf(world, wakeup, [deployments]);
+      for (const id of outdated)
+        review(id, () => {
+          const deployment = world.get(deployments, id);
+          if (deployment !== undefined && awaitsInstances(world, deployment)) awaiting.add(id);
+          else awaiting.delete(id);
+        });
+    }
 
     function evaluateNow(id: string): void {
       const watch = watches.get(id);
@@ -51,10 +64,12 @@ export const canaryAnalysisController = (ports: {
     }
 
     return {
-      async reconcile(_wakeup, now) {
+      async reconcile(wakeup, now) {
+        reviewAwaiting(wakeup);
+        // A review may be put off, so the others are checked as they are now.
         const measured = world
           .by(deployments, "measured", "")
-          .filter((deployment) => !awaitsInstances(world, deployment))
+          .filter((deployment) => !awaiting.has(deployment.id) && !awaitsInstances(world, deployment))
           .map((deployment) => ({ deployment, watch: ensureWatch(deployment) }));
         watches = new Map(measured.map(({ deployment, watch }) => [deployment.id, watch]));
         const due = measured.filter(({ deployment, watch }) => dueAt(deployment, watch) <= now);
