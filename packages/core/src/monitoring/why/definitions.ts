@@ -112,6 +112,14 @@ function describeProgress(state: Deployment["row"]["state"]): string {
   return isTakenBack(state) ? "was tried" : "is being deployed";
 }
 
+/** When it began to serve, and when it had all visitors. */
+export function spanOfRelease(row: Deployment["row"], now: number): { readonly from: number; readonly until: number } {
+  const reached = (...states: readonly string[]) => row.timeline.find(({ what }) => states.includes(what))?.at;
+  const until = reached("holding", "draining", "completed") ?? now;
+  const from = (row.release.inPlace ? row.timeline[0]?.at : reached("shifting", "observing")) ?? until;
+  return { from, until };
+}
+
 export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): DefinitionChange {
   const { world } = inquiry;
   const service = world.get(services, serviceOf(id))?.row;

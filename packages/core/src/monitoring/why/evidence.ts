@@ -9,6 +9,8 @@ export interface Onset {
   readonly index?: number | undefined;
   /** The subject is known to have worked until then. 0 if it is not known to have worked. */
   readonly workedUntil: number;
+  /** A request has succeeded at this time or later. */
+  readonly servedAt?: number;
   /** The failure may have ended since then. Default: it still lasts. */
   readonly lastedUntil?: number;
   /** The index at which a process began that then ran steadily. */

@@ -28,6 +28,7 @@ import { withKeptCause } from "./kept-cause.ts";
 import { machineRules } from "./machine-rules.ts";
 import { explainRemoval } from "./needs.ts";
 import { nodeRules } from "./node-rules.ts";
+import { describeEndedErrors } from "./request-rules.ts";
 import { explainLostRoute } from "./route-rules.ts";
 import { explainService } from "./service-rules.ts";
 import type { Link, Why } from "./shapes.ts";
@@ -72,7 +73,7 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
       ],
       inquiry,
     );
-  const note = first === undefined ? describeLastChange(things, inquiry) : first.note;
+  const note = chooseNote(first, things, inquiry);
   const chain = first?.links ?? [link(things[0] ?? "", describeHealth(subject, inquiry))];
   const isExplained = first !== undefined && first.cause !== "unknown";
   const nearby = listCoincidences([...things, ...chain.map((each) => each.thing)], chain, inquiry).slice(
@@ -122,6 +123,15 @@ const explainListed = (listed: readonly FindingShown[], inquiry: Inquiry): reado
   listed
     .filter(({ state, rule }) => state === "firing" || !rulesOfStarts.has(rule))
     .map((finding) => explainFinding(finding, inquiry));
+
+/** If the subject serves, errors that its visitors have just seen come before a mere suspicion. */
+function chooseNote(first: Explanation | undefined, things: readonly string[], inquiry: Inquiry): string | undefined {
+  if (first !== undefined && !isMild(first)) return first.note;
+  const [ended] = things
+    .flatMap((thing) => /^(?:app-service|routing)\/(.*)/.exec(thing)?.[1] ?? [])
+    .flatMap((service) => describeEndedErrors(service, inquiry) ?? []);
+  return first === undefined ? (ended ?? describeLastChange(things, inquiry)) : (first.note ?? ended);
+}
 
 /** A program can give wrong answers with every check passing, and whoever asks may have seen one. The suspicion is too weak for an undo. */
 function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {

@@ -12,7 +12,7 @@ import { operations } from "../../maintenance/operation/state.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { VolumeJobEnded, type VolumeJobRequested } from "../../storage/job/events.ts";
 import { parentOf, replacesData, volumeJobs } from "../../storage/job/state.ts";
-import type { AccessOpened } from "../../workloads/exec/events.ts";
+import { AccessClosed, type AccessOpened } from "../../workloads/exec/events.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadDeclared, WorkloadRunEnded } from "../../workloads/workload/events.ts";
@@ -26,9 +26,11 @@ import {
   describeScaling,
   eventsOfService,
   eventsOfWorkload,
+  spanOfRelease,
 } from "./definitions.ts";
 import { nounOf, topicOf, type Logged } from "./history.ts";
 import { explainSecretChange, hasFirstValue, listSecretChanges, secretName } from "./needs.ts";
+import { findReach } from "./session-reach.ts";
 import { volumeName } from "./volume-rules.ts";
 
 export interface Happening {
@@ -46,6 +48,8 @@ export interface Happening {
   readonly undoneAt?: number | undefined;
   /** A `look` is a command or a shell in an instance, which may have changed nothing. The other kinds rank above it. */
   readonly kind?: "look" | "restore" | "secret";
+  /** Its instance is gone, so it can have acted only through data that has outlived the instance. */
+  readonly isIndirect?: boolean;
 }
 
 /** `none` is for what is only listed as a coincidence. */
@@ -90,13 +94,10 @@ const release: Reader = ({ event }, inquiry) => {
   const deployment = inquiry.world.get(deployments, event.id);
   if (deployment === undefined) return undefined;
   const { row } = deployment;
-  const reached = (...states: readonly string[]) => row.timeline.find(({ what }) => states.includes(what))?.at;
-  const until = reached("holding", "draining", "completed") ?? inquiry.now;
-  const from = (row.release.inPlace ? row.timeline[0]?.at : reached("shifting", "observing")) ?? until;
   const next = deploymentsOf(inquiry.world, serviceOf(event.id)).findLast((each) => each.row.release.number > row.release.number);
   const undoneAt = next?.row.cause === "rollback" && next.row.state === "completed" ? next.row.since : undefined;
   const weight = isTakenBack(row.state) ? weights.none : weights.definition;
-  return { ...describeRelease(inquiry, deployment), span: { from, until }, undoneAt, weight };
+  return { ...describeRelease(inquiry, deployment), span: spanOfRelease(row, inquiry.now), undoneAt, weight };
 };
 
 /** A person's release is one that needs no new instances, such as one with other routes. */
@@ -204,15 +205,19 @@ const accessTexts: Readonly<Record<string, (target: string) => string>> = {
 };
 
 const access: Reader = (logged, inquiry) => {
-  const { id, kind, target, placement, by } = logged.event as typeof AccessOpened.Type;
+  const { id, kind, target, placement, by, session } = logged.event as typeof AccessOpened.Type;
   const what = accessTexts[kind]?.(JSON.stringify(target));
   if (what === undefined) return undefined;
   const text = `${what} ${fullNameOfPart(inquiry.world, parentOf(placement)) ?? parentOf(placement)}`;
   const explanation = change(inquiry, link(`access/${id}`, text, logged), { ...logged, actor: { name: by } });
+  const closing = inquiry.history.of(`access/${id}`, AccessClosed).find(({ event }) => event.session === session);
+  const reach = findReach(id, placement, inquiry);
   return {
     text: `${text}, by ${by}`,
     ...(kind !== "upload" && { kind: "look" }),
-    weight: weights.interference,
+    weight: reach === "nothing" ? weights.none : weights.interference,
+    isIndirect: reach === "data",
+    span: { from: logged.at, until: closing?.at ?? inquiry.now },
     explanation: { ...explanation, next: `ask ${by} what was changed there` },
   };
 };

@@ -1,8 +1,14 @@
 /** What the entrances' counts show of a service whose instances are ready: errors, or requests that have begun to hang, be refused or be slow. */
-import type { Side } from "../../delivery/application/sides.ts";
+import { computeSides, type Side } from "../../delivery/application/sides.ts";
+import { services } from "../../delivery/application/state.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
+import { serviceOf } from "../../delivery/release/release.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { recallVisit } from "../health/failing-services.ts";
-import { because, countsMs, link, notBefore, unknown, type Explanation, type Inquiry } from "./chain.ts";
+import { recallVisit, type CountedRequests } from "../health/failing-services.ts";
+import { because, countsMs, link, notBefore, rootOf, unknown, type Explanation, type Inquiry } from "./chain.ts";
+import { spanOfRelease } from "./definitions.ts";
+import { listEndedOutages } from "./ended-outages.ts";
+import { findErrorRun, findLastSuccess, type ErrorRun } from "./error-run.ts";
 import { circumstantial } from "./evidence.ts";
 import {
   afterStopOfNeed,
@@ -13,6 +19,7 @@ import {
   precedes,
   withOutsideRival,
 } from "./needs.ts";
+import type { Link } from "./shapes.ts";
 import { findCause } from "./suspects.ts";
 
 /** One step of the series, in which somebody has asked. The counts are per second. */
@@ -60,6 +67,18 @@ const stepMs = 10_000;
 const freshMs = 60_000;
 /** Without a later visitor, the last requests are still shown for so long. */
 const rememberedMs = 600_000;
+/** The errors of a dependency's outage go on for a moment, until its clients have connected again. */
+const settleMs = 5_000;
+
+/** What the newest requests show. */
+interface Reading {
+  readonly symptom: Symptom;
+  readonly newest: Step;
+  readonly run: ErrorRun;
+  readonly workedUntil: number;
+  readonly servedAt: number;
+  readonly isFresh: boolean;
+}
 
 /** `around`: what else is wrong with the service's volumes, nodes and connections. */
 export function explainRequests(
@@ -68,46 +87,93 @@ export function explainRequests(
   around: readonly Explanation[],
   inquiry: Inquiry,
 ): Explanation | undefined {
-  const recalled = recallStep(service, inquiry);
-  const steps = [...readSteps(service, inquiry), ...(recalled === undefined ? [] : [recalled])];
+  const reading = readRequests(service, side, inquiry);
+  if (reading === undefined) return undefined;
+  const { symptom, newest, run, workedUntil, servedAt, isFresh } = reading;
+  const { template } = side.release.spec;
+  const nodes = nodesOf(inquiry, service);
+  const unmetNeeds = listUnmetNeeds(template, nodes, inquiry);
+  if (run.state === "ended" && unmetNeeds.length === 0) return undefined;
+
+  const { at } = run.state === "lasting" ? run : newest;
+  const onset = { at: at + stepMs, workedUntil, servedAt };
+  const name = fullNameOf(inquiry.world, service);
+  const effect = link(`app-service/${service}`, `${name} ${symptom.text(newest)}${isFresh ? "" : ", as of its last visitor"}`, {
+    at,
+  });
+  const evidence = [...listFailingNeeds(template, nodes, onset, inquiry), ...around.map(circumstantial)];
+  const cause = findCause([effect.thing], afterStopOfNeed(onset, template, inquiry), evidence, inquiry);
+  // A need that has failed since the onset comes first. The earlier errors may be over, and no undo of theirs would bring the service back.
+  const isOvertaken = unmetNeeds.some((need) => !precedes(need, onset));
+  const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
+  if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
+  return because(notBeforeRelease(notBefore(effect, cause), service, cause, inquiry), withOutsideRival(cause, template), gravity);
+}
+
+/** For a service with which nothing is wrong now, if its last errors came during an outage of another one. */
+export function describeEndedErrors(id: string, inquiry: Inquiry): string | undefined {
+  const { world } = inquiry;
+  const service = world.get(services, id);
+  const side = service && computeSides(world, service).running[0];
+  const run = side && readRequests(id, side, inquiry)?.run;
+  if (run?.state !== "ended") return undefined;
+  const outage = `${fullNameOf(world, run.outage.service)} was ${run.outage.wasStopped ? "stopped" : "down"}`;
+  return `requests to ${fullNameOf(world, id)} failed while ${outage}, which has ended`;
+}
+
+function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | undefined {
+  const { now, countsOf } = inquiry;
+  const counts = (countsOf?.(service) ?? []).filter(({ since }) => now - since <= rememberedMs);
+  const recalled = recallStep(service, counts, inquiry);
+  const series = readSteps(service, inquiry);
+  const steps = [...series, ...(recalled === undefined ? [] : [recalled])];
   const newest = steps.at(-1);
-  if (newest === undefined || inquiry.now - newest.at > rememberedMs || side.ready.length === 0) return undefined;
+  if (newest === undefined || now - newest.at > rememberedMs || side.ready.length === 0) return undefined;
   // Errors from before the newest instance became ready are those of an outage that has ended. A recalled step has none of them.
   if (recalled === undefined && side.ready.some(({ at }) => at > newest.at - stepMs)) return undefined;
   const fastestMs = Math.min(...steps.flatMap(({ medianMs }) => medianMs ?? []));
   const symptom = symptoms.find(({ shows }) => shows(newest, fastestMs));
   if (symptom === undefined) return undefined;
   // Requests may hang for a while before they fail, and that is no time in which the service worked.
-  const lastGood = steps.findLastIndex((step) => step.requests > 0 && !symptom.shows(step, fastestMs));
+  const lastGood = series.findLastIndex((step) => step.requests > 0 && !symptom.shows(step, fastestMs));
   if (symptom.mustBeNew && lastGood < 0) return undefined;
 
-  const first = steps.slice(lastGood + 1).reduce((earliest, step) => (step.at < earliest.at ? step : earliest), newest);
-  const onset = { at: first.at + stepMs, workedUntil: steps[lastGood]?.at ?? 0 };
-  const name = fullNameOf(inquiry.world, service);
-  const isFresh = steps.some(({ at }) => inquiry.now - at <= freshMs);
-  const effect = link(
-    `app-service/${service}`,
-    `${name} ${symptom.text(newest)}${isFresh ? "" : ", as of its last visitor"}`,
-    first,
-  );
-  const { template } = side.release.spec;
-  const nodes = nodesOf(inquiry, service);
-  const evidence = [...listFailingNeeds(template, nodes, onset, inquiry), ...around.map(circumstantial)];
-  const cause = findCause([effect.thing], afterStopOfNeed(onset, template, inquiry), evidence, inquiry);
-  // A need that has failed since the onset comes first. The earlier errors may be over, and no undo of theirs would bring the service back.
-  const isOvertaken = listUnmetNeeds(template, nodes, inquiry).some((need) => !precedes(need, onset));
-  const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
-  if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
-  return because(notBefore(effect, cause), withOutsideRival(cause, template), gravity);
+  const workedUntil = series[lastGood]?.at ?? 0;
+  const isFresh = steps.some(({ at }) => now - at <= freshMs);
+  const reading = { symptom, newest, workedUntil, servedAt: workedUntil - stepMs, isFresh };
+  const failing = series.slice(lastGood + 1);
+  if (symptom.shows !== showsErrors) return { ...reading, run: { state: "lasting", at: (failing[0] ?? newest).at } };
+
+  const failed = counts.filter(({ since, traffic }) => traffic.errors > 0 && (since >= workedUntil || since === recalled?.at));
+  // While only some requests fail, one that succeeds ends nothing.
+  const lastSuccessAt = newest.errors >= newest.requests ? findLastSuccess(counts) : undefined;
+  const run = findErrorRun({
+    errors: [
+      ...failing.map(({ at }) => ({ at, from: at - stepMs, until: at + stepMs })),
+      ...failed.map(({ since }) => ({ at: since, from: since, until: since + stepMs })),
+    ],
+    outages: listEndedOutages(service, inquiry),
+    // A recalled step has allowed for that time already.
+    settleMs: recalled === undefined ? settleMs : 0,
+    lastSuccessAt,
+  });
+  return { ...reading, run, servedAt: Math.max(reading.servedAt, lastSuccessAt ?? 0) };
 }
 
-/** The failed requests by which `aether health` goes, as one step that begins with the oldest of them. */
-function recallStep(service: string, { world, caller, now, countsOf }: Inquiry): Step | undefined {
-  const visit = countsOf && recallVisit(world, service, { now, countsOf }, caller);
-  const oldest = countsOf?.(service).findLast(({ since, traffic }) => traffic.errors > 0 && now - since <= rememberedMs);
-  if (visit === undefined || oldest === undefined) return undefined;
+/** The errors of the service's own release cannot have begun before that release had visitors. */
+function notBeforeRelease(effect: Link, service: string, cause: Explanation, { world, now }: Inquiry): Link {
+  const id = /^deployment\/(.*)/.exec(rootOf(cause)?.thing ?? "")?.[1];
+  const deployment = id !== undefined && serviceOf(id) === service ? world.get(deployments, id) : undefined;
+  return deployment === undefined ? effect : { ...effect, at: Math.max(effect.at ?? 0, spanOfRelease(deployment.row, now).from) };
+}
+
+/** The failed requests by which `aether health` goes, as one step that is dated by the newest of them. */
+function recallStep(service: string, counts: readonly CountedRequests[], { world, caller, now }: Inquiry): Step | undefined {
+  const visit = recallVisit(world, service, { now, countsOf: () => counts }, caller);
+  const newest = counts.find(({ traffic }) => traffic.errors > 0);
+  if (visit === undefined || newest === undefined) return undefined;
   const { requests, errors } = visit.visitors;
-  const step = { at: oldest.since, requests, errors, clientErrors: 0, hung: 0, medianMs: null };
+  const step = { at: newest.since, requests, errors, clientErrors: 0, hung: 0, medianMs: null };
   // It has no other figures, so it must not hide a step that shows another symptom.
   return showsErrors(step) ? step : undefined;
 }

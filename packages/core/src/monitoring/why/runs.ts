@@ -55,7 +55,7 @@ export function isFailure({ phase, health, message }: PlacementReport): boolean 
   return phase !== "stopped" && phase !== "succeeded" && !harmlessMessages.has(message);
 }
 
-const isReady = ({ phase, health, isPaused }: PlacementReport): boolean =>
+export const reportsReady = ({ phase, health, isPaused }: PlacementReport): boolean =>
   phase === "succeeded" || (phase === "running" && isPaused !== true && (health === "healthy" || health === "unchecked"));
 
 const processOf = ({ event: { id, state } }: Report): string => `${id} ${state.run} ${state.restarts}`;
@@ -96,13 +96,13 @@ function listRuns(reports: readonly Report[], now: number): readonly Run[] {
   for (const report of reports) {
     const { id, state } = report.event;
     const ready = open.get(id);
-    const goesOn = ready !== undefined && isReady(state) && processOf(ready) === processOf(report);
+    const goesOn = ready !== undefined && reportsReady(state) && processOf(ready) === processOf(report);
     if (ready !== undefined && !goesOn) {
       const hasFailed = isFailure(state) || state.restarts > ready.event.state.restarts;
       runs.push({ ready, lastedMs: report.at - ready.at, end: hasFailed ? "failure" : "order" });
       open.delete(id);
     }
-    if (isReady(state) && !goesOn) open.set(id, report);
+    if (reportsReady(state) && !goesOn) open.set(id, report);
   }
   for (const ready of open.values())
     runs.push({ ready, lastedMs: now - ready.at, end: ready.event.state.phase === "succeeded" ? "order" : "none" });

@@ -6,7 +6,8 @@
  *    worked, and rises if the failure's own words name it.
  * 3. A look with `exec` is no suspect beside a restore or a changed secret. A restore after the onset takes its place too: it has replaced
  *    what the command may have changed, and the failure goes on. But a restore with which the subject has worked yields to a later look.
- * 4. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
+ * 4. A session in an instance that is gone is a suspect only if nothing else is. One after which requests have succeeded counts less.
+ * 5. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
  *    names it and there is no other suspect. Otherwise it is *likely*.
  */
 import { deployments } from "../../delivery/deployment/state.ts";
@@ -27,6 +28,7 @@ interface Suspect {
   readonly isNamed: boolean;
   readonly strength: Evidence["strength"];
   readonly kind?: Happening["kind"];
+  readonly isIndirect?: boolean | undefined;
   /** The subject has worked after it had its whole effect. */
   readonly hasWorkedSince?: boolean;
 }
@@ -35,6 +37,8 @@ const indexOf = ({ explanation }: Suspect): number => explanation.links[0]?.inde
 
 const scoresOfEvidence = { circumstantial: 1, direct: 0.8, conclusive: 1.5, outage: 7 };
 const namedFactor = 3;
+/** For a look after which requests have succeeded. It then weighs about as much as a restart. */
+const servedFactor = 0.3;
 /** A suspect's score is halved once the subject has worked with it for so long. After ten minutes a ninth is left. */
 const halvedAfterMs = 10_000;
 const lookBackMs = 3_600_000;
@@ -96,6 +100,16 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
       return suspect === undefined || suspect.score < scoreMin ? [] : suspect;
     });
   });
+  return withoutIndirect(rankLooks(suspects, dependencies, inquiry));
+}
+
+function withoutIndirect(suspects: readonly Suspect[]): readonly Suspect[] {
+  const direct = suspects.filter(({ isIndirect }) => isIndirect !== true);
+  return direct.length > 0 ? direct : suspects;
+}
+
+/** Rule 3 above. */
+function rankLooks(suspects: readonly Suspect[], dependencies: Dependencies, inquiry: Inquiry): readonly Suspect[] {
   const [look] = suspects.filter(({ kind }) => kind === "look").toSorted((a, b) => b.score - a.score);
   if (look === undefined) return suspects;
   // Its undo would bring back the very data that the restore has repaired.
@@ -105,7 +119,9 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
   const others = remaining.filter(({ kind }) => kind !== "look");
   if (others.some(({ kind }) => kind !== undefined)) return others;
   const restore = findRestoreAfter(indexOf(look), dependencies, inquiry);
-  return restore === undefined ? remaining : [...others, { ...look, isNamed: false, explanation: restore.explanation }];
+  return restore === undefined
+    ? remaining
+    : [...others, { ...look, isNamed: false, isIndirect: false, explanation: restore.explanation }];
 }
 
 /** The newest completed one, of a volume that the subject needs. */
@@ -140,14 +156,16 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
   // Nobody may have tried the subject for a while. That time counts too, but less, and only up to a point.
   const untriedMs = Math.min(lookBackMs, Math.max(0, onset.at - Math.max(until, onset.workedUntil)));
   const recency = 1 / (1 + Math.sqrt((workedMs + untriedMs / 20) / halvedAfterMs));
+  const hasServedSince = happening.kind === "look" && (onset.servedAt ?? 0) > until;
   // An undo would replace data that the subject is not even known to use.
   const isUndoRash = happening.kind === "restore" && tie.isNeeded !== true;
   const offered = isUndoRash ? { ...explanation, undo: undefined } : explanation;
   return {
     explanation: tie.way === undefined ? offered : reword(offered, (text) => `${text} (${tie.way})`),
-    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1),
+    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1) * (hasServedSince ? servedFactor : 1),
     isNamed,
     kind: happening.kind,
+    isIndirect: happening.isIndirect,
     hasWorkedSince: workedMs > 0,
     strength: "circumstantial",
   };

@@ -185,7 +185,7 @@ describe("a service", () => {
       ["upload", "data"],
       ["download", "data"],
     ] as const)
-      site.apply([AccessOpened.of("web-r1", { ...opened, kind, target, placement: "web-r1.0.5f3a9c1e" })]);
+      site.apply([AccessOpened.of("web-r1", { ...opened, kind, target, placement: site.firstInstanceOf("web-r1") })]);
     const accesses = [...(site.log?.values() ?? [])].slice(-3);
     for (const entry of accesses) site.log?.set(entry.index, { ...entry, actor: { name: "n1", role: "member" } });
     await site.fail("web-r1", unready("404"));
@@ -212,13 +212,12 @@ describe("a service", () => {
   });
 
   describe("after a look with exec", () => {
-    const look = AccessOpened.of("web-r1", { ...opened, kind: "exec", target: "psql", placement: "web-r1.0.5f3a9c1e" });
     const restore = "db.0.data.0000aaaa";
     const task = { kind: "restore", from: "db.0.data", backup: "b359aec7" } as const;
 
     it("suspects nothing of a service that is well", async () => {
       const site = await serving();
-      site.apply([look]);
+      site.exec("web-r1", "psql");
       const { note, coincidences } = await site.ask("shop");
       expect(note).toBeUndefined();
       expect(coincidences[0]?.text).toContain('"psql" was run in shop/web-r1.0');
@@ -226,7 +225,7 @@ describe("a service", () => {
 
     it("blames a restore in its place, but only once that has completed", async () => {
       const site = await serving(withDatabase);
-      site.apply([look]);
+      site.exec("web-r1", "psql");
       await site.fail("web-r1", unready("500"));
       // The controller of jobs would end this made-up job at once.
       await site.runner.stop();
@@ -260,7 +259,7 @@ describe("a service", () => {
         VolumeJobEnded.of(restore, { state: "succeeded", outcome: {} }),
       ]);
       await site.pass(25_000);
-      site.apply([look]);
+      site.exec("web-r1", "psql");
       const lookedAt = site.clock.now();
       await site.pass(30_000);
       const times = Array.from({ length: 12 }, (_, at) => site.clock.now() - (11 - at) * 10_000);
@@ -276,7 +275,7 @@ describe("a service", () => {
       await site.pass(120_000);
       site.setSecret("shop/password");
       await site.pass(60_000);
-      site.apply([look]);
+      site.exec("web-r1", "psql");
       await site.fail("web-r1", unready("500"));
       expect(await site.chain("shop/web")).toContain("most likely the secret shop/password changed");
     });

@@ -4,6 +4,8 @@ import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal
 import type { Question } from "@aether/core/internal/monitoring/why/explain";
 import type { Why } from "@aether/core/internal/monitoring/why/shapes";
 import { operator } from "@aether/core/internal/testing/rules-bench";
+import { AccessClosed, AccessOpened } from "@aether/core/internal/workloads/exec/events";
+import { opened } from "@aether/core/internal/workloads/exec/testing/samples";
 import { PlacementLinesKept } from "@aether/core/internal/workloads/placement/events";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -70,6 +72,18 @@ export class WhySite extends Site {
   keepLines(workload: string, ...lines: readonly string[]): void {
     const live = this.world.by(placements, "workload", workload).filter(({ row }) => row.ended === null);
     this.apply(live.map(({ id }) => PlacementLinesKept.of(id, { lines })));
+  }
+
+  /** The id of the placement that runs the workload's first instance. */
+  firstInstanceOf(workload: string): string {
+    return this.world.by(placements, "workload", workload).find(({ row }) => row.slot === "0" && row.ended === null)?.id ?? "";
+  }
+
+  /** A command that ends at once. */
+  exec(workload: string, target: string, placement = this.firstInstanceOf(workload)): void {
+    const session = String(this.world.index).padStart(12, "0");
+    this.apply([AccessOpened.of(workload, { ...opened, kind: "exec", target, placement, session })]);
+    this.apply([AccessClosed.of(workload, { by: opened.by, code: 0, session })]);
   }
 
   setSecret(path: string): void {

@@ -1,0 +1,156 @@
+/** `aether why` for failed requests: which of them belong to the present failure, and when a command in an instance explains them. */
+import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import type { CountedRequests } from "@aether/core/internal/monitoring/health/failing-services";
+import { describe, expect, it } from "vitest";
+import { serviceText } from "../../delivery/deployments/testing/site.ts";
+import { WhySite } from "./testing/why-site.ts";
+
+const cache = '[[services]]\nname = "cache"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\n';
+const withCache = (release: number): string => serviceText(release, 'uses = ["cache"]') + cache;
+const stepMs = 10_000;
+
+class VisitedSite extends WhySite {
+  /** The newest first. */
+  readonly #counts = new Array<CountedRequests>();
+
+  override countsOf = (service: string) => (service === "web" ? this.#counts : []);
+
+  override trafficOf = (service: string) => {
+    const steps = [...Map.groupBy(this.#counts.toReversed(), ({ since }) => Math.ceil(since / stepMs) * stepMs)];
+    const sum = (column: "requests" | "errors") =>
+      steps.map(([, counts]) => counts.reduce((total, { traffic }) => total + traffic[column], 0));
+    return service === "web" ? { times: steps.map(([at]) => at), requests: sum("requests"), errors: sum("errors") } : undefined;
+  };
+
+  async visit(requests: number, status: 200 | 500): Promise<void> {
+    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors: status === 500 ? requests : 0 } });
+    await this.pass(1_000);
+  }
+
+  async release(text: string): Promise<void> {
+    await this.deploy(text);
+    await this.pass(30_000);
+  }
+}
+
+async function afterExec(text: string): Promise<VisitedSite> {
+  const site = new VisitedSite();
+  await site.deploy(text);
+  site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+  await site.pass(120_000);
+  site.exec("web-r1", "sh");
+  await site.pass(20_000);
+  return site;
+}
+
+describe("after requests have failed while a used service was stopped", () => {
+  async function afterOutage(before?: VisitedSite): Promise<VisitedSite> {
+    const site = before ?? (await afterExec(withCache(1)));
+    await site.order("StopService", "cache");
+    await site.visit(4, 500);
+    expect((await site.ask("shop")).undo).toBe("aether app start shop/cache");
+    await site.order("StartService", "cache");
+    await site.pass(1_000);
+    return site;
+  }
+
+  it("says that this has ended", async () => {
+    const site = await afterOutage();
+    await site.visit(1, 200);
+    expect(await site.ask("shop")).toMatchObject({
+      cause: "none",
+      note: "requests to shop/web failed while shop/cache was stopped, which has ended",
+    });
+  });
+
+  it("says so beside an earlier release that was rolled back", async () => {
+    const site = await afterExec(withCache(1));
+    site.failing.set("web-r2", { phase: "refused", message: "cannot start" });
+    await site.deploy(withCache(2));
+    await site.pass(310_000);
+    await afterOutage(site);
+    await site.visit(1, 200);
+    const { chain, note } = await site.ask("shop");
+    expect(chain[0]?.text).toContain("release 2 of shop/web was rolled back");
+    expect(note).toContain("while shop/cache was stopped, which has ended");
+  });
+
+  it.each([0, 1])("blames a release that fails afterwards, from when it served (%i good requests between)", async (good) => {
+    const site = await afterOutage();
+    if (good > 0) await site.visit(good, 200);
+    const deployedAt = site.clock.now();
+    await site.release(withCache(2));
+    await site.visit(4, 500);
+    expect(await site.chain("shop")).toMatch(/100 % .*\nbecause most likely release 2 .*undo: aether app rollback shop\/web$/s);
+    expect((await site.ask("shop")).chain[0]?.at).toBeGreaterThan(deployedAt);
+  });
+
+  it("does not call errors ended that go on", async () => {
+    const site = await afterOutage();
+    await site.visit(4, 500);
+    expect(await site.chain("shop")).toMatch(/^shop\/web answers 100 % /);
+  });
+
+  it("names a second stop", async () => {
+    const site = await afterOutage();
+    await site.order("StopService", "cache");
+    await site.visit(4, 500);
+    expect((await site.ask("web")).undo).toBe("aether app start shop/cache");
+  });
+});
+
+it("does not put errors down to an outage that began after them", async () => {
+  const site = await afterExec(withCache(1));
+  await site.visit(4, 500);
+  await site.pass(30_000);
+  await site.order("StopService", "cache");
+  await site.order("StartService", "cache");
+  expect(await site.chain("shop")).toMatch(/^shop\/web answers 100 % /);
+});
+
+it("dates a failure from after the last request that succeeded", async () => {
+  const site = await afterExec(serviceText(1));
+  await site.visit(4, 500);
+  await site.visit(1, 200);
+  await site.release(serviceText(2));
+  await site.visit(4, 500);
+  expect((await site.ask("shop")).undo).toBe("aether app rollback shop/web");
+});
+
+describe("a command in an instance", () => {
+  it("explains the errors that follow it", async () => {
+    const site = await afterExec(serviceText(1));
+    await site.visit(4, 500);
+    expect(await site.chain("shop")).toContain('most likely "sh" was run');
+  });
+
+  it("does not explain them if requests have succeeded for a while since", async () => {
+    const site = await afterExec(serviceText(1));
+    await site.visit(4, 200);
+    await site.pass(30_000);
+    await site.visit(4, 500);
+    expect((await site.ask("shop")).cause).toBe("unknown");
+  });
+
+  it("that is gone ranks below a release", async () => {
+    const site = await afterExec(withCache(1));
+    await site.release(withCache(2));
+    await site.pass(600_000);
+    site.exec("web-r2", "psql", "web-r2.0.5f3a9c1e");
+    await site.visit(4, 500);
+    expect(await site.chain("shop")).toContain("most likely release 2");
+  });
+
+  it.each([
+    ["explains nothing", serviceText(1), "unknown"],
+    ["may have changed the data of a used service", withCache(1), "change"],
+  ])("that is gone %s", async (_, text, cause) => {
+    const site = await afterExec(text);
+    await site.visit(4, 200);
+    await site.pass(20_000);
+    site.exec("web-r1", "rm", "web-r1.0.5f3a9c1e");
+    await site.pass(10_000);
+    await site.visit(4, 500);
+    expect((await site.ask("shop")).cause).toBe(cause);
+  });
+});
