@@ -140,12 +140,16 @@ export function instanceReporter(): (deployment: DeploymentShown, tell: (line: s
 export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
   let told = new Set<string>();
   let last = "";
+  const omitToldCause = causeOmitter();
   return (all, tell) => {
     const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
     const lines = behind.map(waitLine);
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
-    const changed = all.map(waitLine).filter((line) => !told.has(line));
+    const changed = all
+      .map(waitLine)
+      .filter((line) => !told.has(line))
+      .map(omitToldCause);
     told = new Set(lines);
     last = changed.pop() ?? last;
     for (const line of changed) tell(line);
@@ -153,10 +157,24 @@ export function progressLines(isTerminal: boolean): (all: readonly DeploymentSum
   };
 }
 
-/** Adds what the deployment waits for, where its state does not say that. */
+/** As in "…; web-r3.0 could not be started (attempt 1 of 3): CAUSE". */
+const faultOfInstance = /^(?<summary>.*?[:;] [\w-]+\.\d+ [^:;]+): (?<cause>.+)$/;
+
+/** A runtime's error is long, and the same at each attempt. So only the first line that has it keeps it. */
+function causeOmitter(): (line: string) => string {
+  const told = new Set<string>();
+  return (line) => {
+    const { summary = line, cause = "" } = faultOfInstance.exec(line)?.groups ?? {};
+    if (told.has(cause)) return summary;
+    told.add(cause);
+    return line;
+  };
+}
+
+/** Adds what the deployment waits for, where its state does not say that. Why it has ended is left to the conclusion. */
 function waitLine(deployment: DeploymentSummary): string {
   const { state, since, until } = deployment;
-  const line = stateLine(deployment);
+  const line = stateLine(isFinal(state) ? { ...deployment, reason: "" } : deployment);
   if (state === "shifting") return `${line}: it waits for the entrances`;
   const isTimed = (state === "observing" || state === "holding") && until !== null && until > since;
   return isTimed ? `${line}, for ${humanDuration(until - since)}` : line;

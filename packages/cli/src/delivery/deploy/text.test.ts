@@ -120,3 +120,26 @@ it("a plan names the releases that it replaces, and those that a job runs before
   const lines = planLines({ services: [web], jobs: [job], replaced: ["shop-web.2"], missing: [], warnings: [] }, false);
   expect([lines[0], lines[2]]).toEqual(["release 2 of web is rolled back", "job migrate is run before release 3 of web"]);
 });
+
+it("a log tells once why an instance cannot start, and leaves the rest to the verdict", () => {
+  const cause = "crun: executable file `/app/webb` not found in $PATH: No such file or directory";
+  const attempt = (count: number): string => `0 of 1 ready; web-r3.0 could not be started (attempt ${count} of 3)`;
+  const failed = "web-r3.0 could not be started";
+  const next = progressLines(false);
+  const log = new Set<string>();
+  const tell = (line: string) => void log.add(line);
+  for (const [state, reason] of [
+    ["preparing", attempt(1)],
+    ["preparing", attempt(1)],
+    ["preparing", attempt(2)],
+    ["rolling-back", failed],
+    ["rolled-back", failed],
+  ] as const)
+    tell(next([{ ...at("web.3", state), reason: `${reason}: ${cause}` }], tell));
+  expect([...log]).toEqual([
+    `release 3 of web is preparing: ${attempt(1)}: ${cause}`,
+    `release 3 of web is preparing: ${attempt(2)}`,
+    `release 3 of web is rolling back: ${failed}`,
+    "release 3 of web was rolled back",
+  ]);
+});
