@@ -60,10 +60,12 @@ function workloadsOf(world: World, id: string): readonly Workload[] {
 const wantedWorkloads = (world: World, id: string) => workloadsOf(world, id).filter(({ row }) => wantsInstances(row));
 
 /** Whether it should run, and no instance of any release is ready. */
-export function isDown(world: World, id: string): boolean {
-  const wanted = wantedWorkloads(world, id);
+export const isDown = (world: World, id: string): boolean =>
+  wantedWorkloads(world, id).length > 0 && !hasReadyInstance(world, id);
+
+export function hasReadyInstance(world: World, id: string): boolean {
   const hasReady = (workload: Workload) => world.by(placements, "workload", workload.id).some((each) => isReady(world, each));
-  return wanted.length > 0 && !wanted.some(hasReady);
+  return wantedWorkloads(world, id).some(hasReady);
 }
 
 /** The nodes of its volumes, and of each instance's newest placement. */

@@ -1,4 +1,5 @@
 /** Holds a start back while a service that the task uses has no healthy instance. `awaitedService` limits how long that may last. */
+import { waitsForService } from "@aether/core/internal/workloads/placement/awaited-service";
 import type { Task } from "../../runtime/runtime.ts";
 import type { TaskContext } from "../task-context.ts";
 import type { TaskHook } from "./hook.ts";
@@ -15,8 +16,11 @@ export class UsedServicesHook implements TaskHook {
   mayStart(task: Task): boolean {
     const { ports, state, wakeAfter } = this.#context;
     const service = ports.resources.awaitedService?.(task);
-    if (service === undefined) return true;
-    state.report({ message: `it waits for a healthy instance of ${service}` });
+    if (service === undefined) {
+      if (state.record.report.message.startsWith(waitsForService)) state.report({ message: "" });
+      return true;
+    }
+    state.report({ message: waitsForService + service });
     wakeAfter(pollMs);
     return false;
   }
