@@ -1,6 +1,7 @@
 /** The end of every command that changes what runs: it waits until the members say that visitors are served, or tells what is down. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
-import type { Serving, ServingScope } from "@aether/core/internal/delivery/application/serving";
+import type { AskedPage, Serving, ServingScope } from "@aether/core/internal/delivery/application/serving";
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, type Api } from "../context/api.ts";
 import { allItems, listRoute } from "../context/list-items.ts";
 import { Failure, exit } from "../terminal/failure.ts";
@@ -31,6 +32,12 @@ export interface Ending {
   readonly unexpected: readonly Outage[];
 }
 
+interface Polled {
+  readonly ending: Ending;
+  readonly hasWaited: boolean;
+  readonly askedPages: readonly AskedPage[];
+}
+
 /** For a command that fails when time is over. One that only warns gives up sooner. */
 export const servingMs = 300_000;
 const beforeWarningMs = 120_000;
@@ -39,6 +46,7 @@ const failingMs = 30_000;
 /** An entrance may wait for a front page that hangs. */
 const visitMs = 30_000;
 const shownMax = 50;
+const shownPagesMax = 2;
 /** So many names fit into a query. */
 const namesMax = 100;
 
@@ -66,12 +74,13 @@ export async function readFailedPages(api: Api, scope: ServingScope): Promise<re
   return serving?.outages.filter(failsRequests) ?? [];
 }
 
-/** Warns of what is still down. The caller decides whether that fails the command. */
+/** Warns of what is still down, or says what a success without visitors rests on. The caller decides whether the command fails. */
 export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): Promise<Ending> {
   try {
-    const { ending, hasWaited } = await poll(api, awaiting);
+    const { ending, hasWaited, askedPages } = await poll(api, awaiting);
     shell.err(formatOutages(ending.down));
     if (hasWaited && ending.state === "serves" && awaiting.closingLine !== undefined) shell.err(`${awaiting.closingLine}\n`);
+    shell.err(formatAskedPages(askedPages));
     return ending;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -111,11 +120,12 @@ export async function prepareEnding(api: Api, shell: Shell, scope: ServingScope,
   };
 }
 
-async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; hasWaited: boolean }> {
+async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   const { scope, before = [], failedPages = [], ignores = () => false, withinMs = beforeWarningMs } = awaiting;
   let lastStartingAt = performance.now();
   let unchanged = before;
   let hasWaited = false;
+  let askedPages: readonly AskedPage[] = [];
 
   const hasFailedBefore = ({ id, why }: Outage): boolean => failedPages.some((page) => page.id === id && page.why === why);
   // No such command brings a lost entrance back.
@@ -123,7 +133,9 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
     outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
   async function read(visit: "true" | "false") {
-    const { state, outages } = await readServing(api, scope, visit);
+    const serving = await readServing(api, scope, visit);
+    const { state, outages } = serving;
+    askedPages = serving.askedPages ?? [];
     const down = outages.filter((outage) => !ignores(outage));
     const causes = new Map(down.map(({ id, why }) => [id, why]));
     // Failing requests do not show while instances restart, and their paths vary.
@@ -146,7 +158,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
   }
 
   const ending = await waitFor({ what: "visitors are served", withinMs, everyMs: 250, waitsOut: isNotReady }, probe);
-  return { ending, hasWaited };
+  return { ending, hasWaited, askedPages };
 }
 
 export const failsRequests = ({ rule }: Outage): boolean => rule === "route-failing";
@@ -160,6 +172,16 @@ function listAwaited(outages: readonly Outage[], unchanged: readonly Outage[]): 
     unchanged.some((earlier) => earlier.id === outage.id && failsRequests(earlier) === failsRequests(outage));
   const passing = outages.filter(({ outlook }) => outlook === "starting" || outlook === "failing");
   return passing.filter((outage) => !isUnchanged(outage) && !blockedApplications.has(outage.application ?? ""));
+}
+
+/** A front page may be static, and answer while every other request fails. */
+function formatAskedPages(pages: readonly AskedPage[]): string {
+  if (pages.length === 0) return "";
+  const answers = pages.map(({ route, status }) => `${route} (status ${status})`);
+  const unchecked = pages.find(({ hasCheck }) => !hasCheck)?.service;
+  const advice =
+    unchecked === undefined ? "" : `; a health check in ${unchecked} of a page that needs the database would tell more`;
+  return `${printable(`no visitor came, so Aether asked only ${someOf(answers, shownPagesMax)}${advice}`)}\n`;
 }
 
 function formatOutages(down: readonly Outage[]): string {

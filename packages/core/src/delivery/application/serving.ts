@@ -5,7 +5,7 @@
  * 2. The requests that the entrances count meanwhile must succeed, because a health check often does not touch the database.
  * 3. If nobody has come, the front page of each route must answer in time, and without a server's error.
  *
- * Requests say nothing about a service that the operator has put into maintenance, or from which they have taken something that it needs.
+ * Requests fail no command while the operator has put a service into maintenance, or has taken something that it needs.
  */
 import type { Identity } from "../../kernel/event.ts";
 import { mayReadValues } from "../../kernel/private-fields.ts";
@@ -44,6 +44,16 @@ export const servingStates = ["serves", "paused", "starting", "down"] as const;
 export interface Serving {
   readonly state: (typeof servingStates)[number];
   readonly outages: readonly Outage[];
+  /** Of the services that serve, and that nobody has visited. Absent if there are none. */
+  readonly askedPages?: readonly AskedPage[];
+}
+
+/** A front page that has answered in the place of visitors' requests. */
+export interface AskedPage extends FrontPage {
+  /** The full name. */
+  readonly service: string;
+  /** Whether the service has a check that does more than connect. */
+  readonly hasCheck: boolean;
 }
 
 /** A database that refuses may fail only the writes, which are the smaller part of most sites' requests. */
@@ -64,7 +74,15 @@ export function decideServing(
   if (outages.some(({ outlook }) => outlook !== "starting")) return { state: "down", outages };
   if (outages.length > 0) return { state: "starting", outages };
   const isPaused = ids.length === 0 || ids.some((id) => isHeldBack(world, id));
-  return { state: isPaused ? "paused" : "serves", outages };
+  const askedPages = ids.flatMap((id) => listAskedPages(world, id, visits.get(id)));
+  return { state: isPaused ? "paused" : "serves", outages, ...(askedPages.length > 0 && { askedPages }) };
+}
+
+function listAskedPages(world: World, id: string, visit: Visit | undefined): readonly AskedPage[] {
+  if (visit === undefined) return [];
+  const template = (world.get(services, id)?.row.stable ?? world.get(workloads, id)?.row)?.spec.template;
+  const hasCheck = [template?.health, template?.readiness].some((check) => check !== undefined && check.type !== "tcp");
+  return visit.frontPages.map(({ route, status }) => ({ service: fullNameOf(world, id), route, status, hasCheck }));
 }
 
 /** The path that a visitor has asked for may hold a token, as that of a link to reset a password does. */
@@ -107,7 +125,7 @@ function isStopped(world: World, id: string): boolean {
   return workload !== undefined && workload.spec.type !== "job" && !wantsInstances(workload);
 }
 
-const isHeldBack = (world: World, id: string): boolean =>
+export const isHeldBack = (world: World, id: string): boolean =>
   isStopped(world, id) || world.get(routings, id)?.row.maintenance !== undefined;
 
 /** A service may not start before what it uses. So nobody waits for it while the operator keeps that stopped. */

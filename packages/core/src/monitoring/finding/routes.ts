@@ -13,6 +13,13 @@ import { workloads } from "../../workloads/workload/state.ts";
 /** Of one request. The other services are judged by their instances and routes alone. */
 export const visitedServicesMax = 100;
 
+const AskedPage = Schema.Struct({
+  service: Schema.String,
+  route: Schema.String,
+  status: Schema.NullOr(Count),
+  hasCheck: Schema.Boolean,
+});
+
 export const findingRoutes = routeGroup("findings", "What is wrong, whom it harms, and what to do.", {
   list: route({
     method: "GET",
@@ -34,7 +41,7 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
     description:
       "`volumes` and `workloads` are ids with commas between them, and stand for their whole applications. Without these and " +
       "`application`, it is about all that you may see. The entrances watch the visitors for up to 2 s. If none comes, they ask for " +
-      "the front page of each route. `visit=false` leaves both out, and `visit=front-page` the watch. " +
+      "the front page of each route (`askedPages`). `visit=false` leaves both out, and `visit=front-page` the watch. " +
       "`visit=recent` goes by the requests of the last minutes instead, as the cluster's health does. " +
       `At most ${visitedServicesMax} services are visited.`,
     query: {
@@ -45,7 +52,12 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
     },
     success: named(
       "Serving",
-      Schema.Struct({ index: Count, state: Schema.Literals(servingStates), outages: Schema.Array(OutageShown) }),
+      Schema.Struct({
+        index: Count,
+        state: Schema.Literals(servingStates),
+        outages: Schema.Array(OutageShown),
+        askedPages: Schema.optionalKey(Schema.Array(AskedPage)),
+      }),
     ),
   }),
   outages: route({

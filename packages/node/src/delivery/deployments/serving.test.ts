@@ -54,8 +54,8 @@ async function decide({ world, clock }: Site, outside: Outside = {}) {
   return { verdict: [state, ...outages.map(({ name, why }) => `${name}: ${why}`)].join("; "), waits: steps - 1 };
 }
 
-async function shop(): Promise<Site> {
-  const site = await servingSite(database + serviceText(1, 'uses = ["db"]'));
+async function shop(more = ""): Promise<Site> {
+  const site = await servingSite(database + serviceText(1, `uses = ["db"]\n${more}`));
   site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
   return site;
 }
@@ -124,4 +124,25 @@ it("takes a volume or a release for its whole application, and an unknown name f
   const { world } = await shop();
   const scopes = [{ volumes: ["db.0.data"] }, { workloads: ["web-r1"] }, {}, { workloads: ["other"] }];
   expect(scopes.map((scope) => listInScope(world, scope).toSorted().join(" "))).toEqual(["db web", "db web", "db web", ""]);
+});
+
+it("tells which pages were asked in the place of visitors, and counts no check that only connects", async () => {
+  const page = { route: "web.example.com/", status: 200 };
+  const listAsked = ({ world, clock }: Site, frontPages = [page]) =>
+    decideServing(world, ["web"], new Map([["web", { visitors: noTraffic, frontPages }]]), clock.now()).askedPages;
+  const unchecked = await shop();
+  expect(listAsked(unchecked)).toEqual([{ ...page, service: "shop/web", hasCheck: false }]);
+  expect(listAsked(unchecked, [])).toBeUndefined();
+  expect(listAsked(await shop('health = { path = "/up" }'))).toMatchObject([{ hasCheck: true }]);
+});
+
+it("a release names the service that it waits for only while that has no ready instance", async () => {
+  const site = await shop();
+  const waits = { phase: "starting", message: "it waits for a healthy instance of db" } as const;
+  site.reportOf = ({ row }) => (row.workload === "web-r2" ? waits : {});
+  site.must("DeployApplication", "shop", site.command(database + serviceText(2, 'uses = ["db"]')));
+  await site.pass();
+  expect(site.deployment("web.2").reason).toMatch(/: its node is looking up the services that it uses$/);
+  site.report(site.deployment("db.1").workload, { health: "unhealthy" });
+  expect(site.deployment("web.2").reason).toContain(waits.message);
 });
