@@ -4,8 +4,15 @@
  */
 import type { Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
-import { decideServing, listCompanions, listToVisit, visitFor, type Visit } from "../../delivery/application/serving.ts";
-import { services } from "../../delivery/application/state.ts";
+import {
+  decideServing,
+  isHeldBack,
+  listCompanions,
+  listToVisit,
+  visitFor,
+  type Visit,
+} from "../../delivery/application/serving.ts";
+import { endsUpStopped, services } from "../../delivery/application/state.ts";
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { routings } from "../../delivery/routing/state.ts";
@@ -15,9 +22,10 @@ import { nodeOrigin } from "../../kernel/condition.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 import type { World } from "../../kernel/world.ts";
-import { isDown, traceWork } from "../../scheduling/workload/trace.ts";
+import { hasReadyInstance, isDown, listNeeded, traceWork } from "../../scheduling/workload/trace.ts";
 import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { isActive, isUnready, placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -66,9 +74,48 @@ export function withFailingServices(world: World, verdict: Verdict, traffic: Rec
     const isOrdinary = outlook === "starting" && !hasNodeFinding;
     return isOrdinary || traceWork(world, id, now).isPlanned === true ? "passing" : "harmful";
   });
-  const reasons = [...verdict.reasons, ...toReason(serviceDown.name, harmful), ...toReason(routeFailing, failing)];
-  const notes = [...toReason(serviceDown.name, passing).map(({ summary }) => summary), ...(verdict.notes ?? [])];
+  const stops = describeStops(world, ids, traffic, reader);
+  const reasons = [
+    ...verdict.reasons,
+    ...toReason(serviceDown.name, harmful),
+    ...toReason(routeFailing, failing),
+    ...stops.reasons,
+  ];
+  const notes = [...stops.notes, ...toReason(serviceDown.name, passing).map(({ summary }) => summary), ...(verdict.notes ?? [])];
   return withStatus({ ...verdict, reasons, ...(notes.length > 0 && { notes }) });
+}
+
+/** A stop is deliberate, so it raises no alert. It is a note while a running service uses what is stopped, and a warning once that fails requests. */
+function describeStops(world: World, ids: readonly string[], traffic: RecentTraffic, reader: Identity) {
+  const reasons: Reason[] = [];
+  const notes: string[] = [];
+  const stopped = new Set(ids.filter((id) => isStoppedService(world, id)));
+  if (stopped.size === 0) return { reasons, notes };
+  const running = ids.filter((id) => !stopped.has(id) && hasReadyInstance(world, id));
+  const uses = running.flatMap((user) => Array.from(listNeeded(world, user).intersection(stopped), (used) => ({ user, used })));
+  for (const [used, users] of Map.groupBy(uses, (use) => use.used)) {
+    const name = fullNameOf(world, used);
+    const next = { when: "to start it", command: `aether app start ${name}` };
+    const [failing] = users.flatMap(({ user }) => {
+      if (isHeldBack(world, user) || isLeftToAlerts(world, routeFailing, user)) return [];
+      return describeFailing(world, user, recallErrors(world, user, traffic, reader), traffic.now) ?? [];
+    });
+    if (failing === undefined) {
+      const names = users.map(({ user }) => fullNameOf(world, user));
+      notes.push(
+        `${name} is stopped, and ${someOf(names, namedMax)} ${names.length === 1 ? "uses" : "use"} it; run: ${next.command}`,
+      );
+    } else {
+      const finding = { summary: `${name} is stopped, and ${failing.why}`, next, effect: "visitors" } as const;
+      reasons.push(buildReason(routeFailing, "warning", finding, { noun: services.name, id: failing.id }));
+    }
+  }
+  return { reasons, notes };
+}
+
+function isStoppedService(world: World, id: string): boolean {
+  const service = world.get(services, id);
+  return service !== undefined && endsUpStopped(service.row);
 }
 
 /** Here and in {@link findFailing}, `why` is a whole sentence. */
@@ -92,8 +139,14 @@ function describeDown(world: World, { id, outlook, why }: Outage): string {
 
 function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {
   const visit = recallVisit(world, id, traffic, reader);
-  if (visit === undefined || isLeftToAlerts(world, routeFailing, id)) return undefined;
-  const [outage] = decideServing(world, [id], new Map([[id, visit]]), traffic.now).outages;
+  return visit === undefined || isLeftToAlerts(world, routeFailing, id)
+    ? undefined
+    : describeFailing(world, id, visit, traffic.now);
+}
+
+function describeFailing(world: World, id: string, visit: Visit | undefined, now: number): Outage | undefined {
+  if (visit === undefined) return undefined;
+  const [outage] = decideServing(world, [id], new Map([[id, visit]]), now).outages;
   return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
 }
 
@@ -101,11 +154,22 @@ function findFailing(world: World, id: string, traffic: RecentTraffic, reader: I
 export function recallVisit(
   world: World,
   id: string,
+  traffic: Omit<RecentTraffic, "version">,
+  reader: Identity,
+): Visit | undefined {
+  const visit = recallErrors(world, id, traffic, reader);
+  return visit === undefined || listToVisit(world, [id], traffic.now).length === 0 ? undefined : visit;
+}
+
+/** Also while something that the service needs is down or stopped. */
+function recallErrors(
+  world: World,
+  id: string,
   { now, countsOf }: Omit<RecentTraffic, "version">,
   reader: Identity,
 ): Visit | undefined {
   const recent = countsOf(id).filter(({ since }) => now - since <= rememberedMs);
-  if (recent.length === 0 || listToVisit(world, [id], now).length === 0) return undefined;
+  if (recent.length === 0) return undefined;
   const sumFrom = (start: number): Traffic =>
     recent.filter(({ since }) => since >= start).reduce((sum, count) => addTraffic(sum, count.traffic), noTraffic);
   const changedAt = findLastChange(world, id);

@@ -104,6 +104,42 @@ describe("failing requests", () => {
   });
 });
 
+describe("a stopped service", () => {
+  const note = "shop/db is stopped, and shop/web uses it; run: aether app start shop/db";
+
+  async function stop(...services: readonly string[]): Promise<WatchedSite> {
+    const site = await serving(withDatabase);
+    for (const service of services) await site.order("StopService", service);
+    await site.pass(30_000);
+    return site;
+  }
+
+  it("that a running one uses is noted, with the command that starts it", async () => {
+    expect(askHealth(await stop("db"))).toMatchObject({ status: "healthy", notes: expect.arrayContaining([note]) });
+  });
+
+  it("is a warning once the requests of a running one fail", async () => {
+    const verdict = askHealth(await stop("db"), onlyVisitor);
+    expect(verdict).toMatchObject({
+      status: "warning",
+      headline: "shop/db is stopped, and shop/web has failed 6 of its last 6 requests, all from one client, at /cgi-bin/notes",
+      reasons: [{ next: { command: "aether app start shop/db" } }],
+    });
+    expect(verdict.notes ?? []).not.toContain(note);
+  });
+
+  it("is no warning while its user is in maintenance", async () => {
+    const site = await stop("db");
+    await site.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
+    await site.pass(30_000);
+    expect(askHealth(site, onlyVisitor).status).toBe("healthy");
+  });
+
+  it.for([["web"], ["web", "db"]])("that nothing running uses is not mentioned", async (services) => {
+    expect(JSON.stringify(askHealth(await stop(...services), onlyVisitor))).not.toContain("is stopped");
+  });
+});
+
 describe("a service without a ready instance", () => {
   const waitsForDisk = { phase: "starting", message: "it waits for the cloud disk disk-1" };
 
