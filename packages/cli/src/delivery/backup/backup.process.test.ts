@@ -133,7 +133,7 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
   it("is undone as a whole", async () => {
     forgetSeen();
     const said = await aether("app restore ring --undo --yes");
-    expect(said).toContain("ring is restored from what they held until");
+    expect(said).toContain("ring is restored from the data that the restore of");
     const { backups } = await operator.json<SetsShown>("app", "backup", "list", "ring");
     expect(backups.slice(-2)).toMatchObject([{ id: backedUp.id, replaced: expect.any(Array) }, { missing: [] }]);
     expect(Math.min(...(await awaitSeen()))).toBeGreaterThan(backedUp.until);

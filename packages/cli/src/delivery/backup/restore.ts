@@ -96,7 +96,7 @@ export async function planUndo(target: Target): Promise<Restore> {
       `for its backups: aether app backup list ${target.name}`,
     );
   refuseBy(sets.obstacle);
-  const what = `what they held until ${momentText(undo.at)}`;
+  const what = `the data that the restore of ${momentText(undo.at)} replaced`;
   return planChoice(target, sets, { source: { backup: undo.id, undo: true }, what, ...describeUndo(sets) });
 }
 

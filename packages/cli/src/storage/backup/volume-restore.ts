@@ -92,7 +92,7 @@ export async function planRevert(volume: VolumeSubject, name: string): Promise<R
 
 export async function planUndo(volume: VolumeSubject): Promise<Restore> {
   const { task, at } = await requireUndo(volume, volume.id);
-  return planTask(volume, task, `what it held until ${momentText(at)}`);
+  return planTask(volume, task, `what it held until ${momentText(at)}`, at);
 }
 
 async function planReclaim(volume: VolumeSubject): Promise<Restore> {

@@ -11,6 +11,7 @@ import { serviceOf } from "../../delivery/release/release.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { VolumeJobEnded, type VolumeJobRequested } from "../../storage/job/events.ts";
+import { keptSnapshotPattern } from "../../storage/job/limits.ts";
 import { parentOf, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import { AccessClosed, type AccessOpened } from "../../workloads/exec/events.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -157,12 +158,14 @@ const dataReplacement: Reader = (logged, inquiry) => {
   const job = inquiry.world.get(volumeJobs, id)?.row;
   const volume = parentOf(id);
   const name = volumeName(inquiry, volume);
+  const isUndo = task.kind === "rollback" && keptSnapshotPattern.test(task.name);
+  const replaced = isUndo ? "put back by the undo of a restore" : replacements[task.kind];
   // The row of an old job is forgotten.
   const state =
     job?.state ?? inquiry.history.of(`volume/${volume}`, VolumeJobEnded).find(({ event }) => event.id === id)?.event.state;
   if (state === undefined || state === "failed" || state === "cancelled") return undefined;
   if (state !== "succeeded") {
-    const text = `volume ${name} ${state === "queued" ? "waits to be" : "is being"} ${replacements[task.kind]}`;
+    const text = `volume ${name} ${state === "queued" ? "waits to be" : "is being"} ${replaced}`;
     return { weight: weights.none, explanation: describe(logged, inquiry, text) };
   }
   // `--undo` takes back the newest replacement.
@@ -171,7 +174,7 @@ const dataReplacement: Reader = (logged, inquiry) => {
     .every(({ row }) => !replacesData(row.task) || row.state !== "succeeded" || row.requested.index <= logged.index);
   const isKept = job?.outcome.kept?.volumes.includes(volume) === true && inquiry.now - logged.at < replacedKeptMs;
   const undo = isNewest && isKept ? `aether volume restore ${name} --undo` : undefined;
-  const explanation = describe(logged, inquiry, `volume ${name} was ${replacements[task.kind]}`, undo);
+  const explanation = describe(logged, inquiry, `volume ${name} was ${replaced}`, undo);
   return {
     kind: "restore",
     weight: weights.data,

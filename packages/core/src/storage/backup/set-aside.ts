@@ -80,7 +80,7 @@ function findUndoOfMove(world: World, volume: string): Undo | undefined {
   // After a later promotion, the data that is set aside may be the restored data.
   if ((world.get(volumes, volume)?.row.promoted?.at ?? 0) > (endedAt ?? 0)) return undefined;
   const aside = listSetAside(world, volume).find((each) => each.node !== node && each.at >= requested.at);
-  return aside && { id: last.id.slice(-8), at: endedAt ?? 0, task: { kind: "reclaim", node: aside.node, time: aside.time } };
+  return aside && { id: last.id.slice(-8), at: requested.at, task: { kind: "reclaim", node: aside.node, time: aside.time } };
 }
 
 /** When this data stopped being the volume's: at the restore that took the volume away, which may be long before the node learnt of it. */

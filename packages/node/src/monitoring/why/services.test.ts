@@ -238,6 +238,16 @@ describe("a service", () => {
       expect(await site.chain("shop/web")).toContain("most likely volume shop/db.0.data was restored from a backup");
     });
 
+    it("calls the return to replaced data the undo of a restore", async () => {
+      const site = await serving(withDatabase);
+      const undo = { kind: "rollback", name: "before-restore-0000000a" } as const;
+      site.apply([
+        VolumeJobRequested.of(restore, { task: undo, tenant: null, dueAt: null }),
+        VolumeJobEnded.of(restore, { state: "succeeded", outcome: {} }),
+      ]);
+      expect(JSON.stringify(await site.ask("shop"))).toContain("db.0.data was put back by the undo of a restore");
+    });
+
     it("blames no restore for a failed release, if the release before has started since", async () => {
       const site = await serving(withDatabase);
       site.apply([

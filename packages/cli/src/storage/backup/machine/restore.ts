@@ -107,7 +107,7 @@ export async function planUndo(machine: Machine): Promise<Restore> {
   const what = `what they held until ${momentText(Math.max(...undos.map(({ at }) => at)))}`;
   const request = async () =>
     manyJobs(await requestJobs(api, undos), { instance }, `the disks of ${instance} are back at ${what}`);
-  const { fates, secrets } = await readPlan(machine, volumes);
+  const { fates, secrets } = await readPlan(machine, volumes, { dataAt: Math.min(...undos.map(({ at }) => at)) });
   return {
     volumes,
     plan: fates + secrets,

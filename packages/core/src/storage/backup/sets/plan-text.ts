@@ -58,7 +58,11 @@ export function planUndo({ undo, volumes: planned, leftOut, leftOutNames = leftO
   ];
   const warning =
     unchanged.length === 0 ? "" : `warning: the undo does not change ${unchanged.join(", ")}, of which no earlier data is kept\n`;
-  const plan = formatRestorePlan(planned.filter(({ volume }) => volumes.includes(volume))) + warning;
+  const plan =
+    formatRestorePlan(
+      planned.filter(({ volume }) => volumes.includes(volume)),
+      undo?.at,
+    ) + warning;
   return { volumes, plan };
 }
 

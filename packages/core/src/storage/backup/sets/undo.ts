@@ -7,8 +7,13 @@ import { isCovered, type Member } from "./scope.ts";
 import type { SetsShown } from "./shapes.ts";
 
 export function findUndo(world: World, members: readonly Member[]): SetsShown["undo"] {
-  const undos = new Map(members.flatMap(({ volume }) => listUndos(world, volume).map((undo) => [undo.id, undo] as const)));
-  for (const { id, at } of [...undos.values()].toSorted((a, b) => b.at - a.at)) {
+  const undos = members.flatMap(({ volume }) => listUndos(world, volume));
+  // The first volume's swap may have changed a secret already.
+  const restores = Array.from(
+    Map.groupBy(undos, ({ id }) => id),
+    ([id, parts]) => ({ id, at: Math.min(...parts.map(({ at }) => at)) }),
+  );
+  for (const { id, at } of restores.toSorted((a, b) => b.at - a.at)) {
     const volumes = listUndoMembers(world, members, id).map(({ volume }) => volume);
     if (volumes.every((volume) => canUndo(world, volume, id))) return { id, at, volumes };
   }
