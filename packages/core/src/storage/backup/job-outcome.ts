@@ -64,7 +64,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
   const fault = findMissingFault(world, job, fromNode);
   if (fault !== undefined) return { fault };
-  const known = withVolumeNames(world, job, withFailedDump(withUnopenedBackups(world, job, fromNode)));
+  const known = withVolumeNames(world, job, withFailedDump(withUnopenedBackups(world, job, withCaptureBy(now, fromNode))));
   const reported = supports(world, "volumeTimelines") ? known : withoutNewFields(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
@@ -82,6 +82,10 @@ function withVolumeNames(world: World, job: VolumeJobRow, outcome: Outcome): Out
   return { ...outcome, fault: nameVolumesIn(world, outcome.fault, disksOf(job)).slice(0, faultCharsMax).toWellFormed() };
 }
 
+/** The node's clock may be ahead. */
+const withCaptureBy = (now: number, outcome: Outcome): Outcome =>
+  (outcome.capturedAt ?? 0) > now ? { ...outcome, capturedAt: now } : outcome;
+
 /** An agent may go on after a failed dump, and only warn. Its job fails all the same. */
 const withFailedDump = (outcome: Outcome): Outcome =>
   outcome.hookWarning === undefined ? outcome : { fault: outcome.hookWarning, ...outcome };
@@ -93,10 +97,11 @@ function withoutNewFields(outcome: Outcome): Outcome {
     isAfterRestore: _isAfterRestore,
     isLeftBehind: _isLeftBehind,
     listedBytes: _listedBytes,
+    capturedAt: _capturedAt,
     database: _database,
     ...backup
   }: Backup) => ({ ...backup, ...(backup.set && { set: stripLabel(backup.set) }) });
-  const { backups, foreign, spans: _spans, ...rest } = outcome;
+  const { backups, foreign, spans: _spans, capturedAt: _capturedAt, ...rest } = outcome;
   return { ...rest, ...(backups && { backups: backups.map(strip) }), ...(foreign && { foreign: foreign.map(strip) }) };
 }
 
@@ -143,7 +148,7 @@ function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Eve
 /** Records in the catalog of each of its volumes what the job has found or made in the repository. */
 function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: string): Events {
   const { task, vm, set } = job;
-  const { backup, verifiedPercent } = outcome;
+  const { backup, capturedAt, verifiedPercent } = outcome;
   const location = job.order?.policy.repository?.location;
   if (location === undefined) return [];
 
@@ -151,6 +156,7 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
   const label = {
     ...(set && { set: labelOfSet(set) }),
     ...(vm && { machine: vm.instance }),
+    ...(capturedAt !== undefined && { capturedAt }),
     ...repositoryField(job),
     ...("afterRestore" in task && { isAfterRestore: true as const }),
   };

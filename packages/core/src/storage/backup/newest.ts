@@ -5,6 +5,10 @@ import type { SetShown } from "./sets/shapes.ts";
 /** The one id that people see: that of the application's backup for each of its parts, and else the repository's own. */
 export const shownBackupId = ({ id, set }: Pick<Backup, "id" | "set">): string => set?.id ?? id;
 
+/** The time after which the backup has no write. Of a backup that has recorded none, only the start is known. */
+export const momentOf = ({ at, capturedAt = at, database }: Pick<Backup, "at" | "capturedAt" | "database">): number =>
+  Math.max(at, capturedAt, database?.endedAt ?? at);
+
 /** `backups` are oldest first. */
 export const findNewest = <Listed extends Pick<Backup, "isLeftBehind" | "isIncomplete">>(
   backups: readonly Listed[],

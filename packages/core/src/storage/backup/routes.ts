@@ -13,6 +13,7 @@ import { listUsableBackups, showLog } from "./point-in-time/window.ts";
 import { planRestore } from "./replaced-data.ts";
 import { scopeOfVolume } from "./sets/scope.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
+import { momentOf } from "./newest.ts";
 import { showBackup, showCatalog, showJob } from "./show.ts";
 import { catalogOf, catalogs } from "./state.ts";
 import { declarationOf, maySeeVolume } from "./target.ts";
@@ -52,7 +53,9 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     success: CatalogShown,
     read: (world, { params: { id }, query: { time }, caller, now }) => {
       if (!maySeeVolume(world, caller, id) || !(world.get(volumes, id) ?? declarationOf(world, id))) return noVolume(id);
-      const backupAt = listUsableBackups(world, id).findLast(({ at }) => at <= (time ?? 0))?.at;
+      const backupAt = listUsableBackups(world, id)
+        .map(momentOf)
+        .findLast((at) => at <= (time ?? 0));
       const timePlan = time === undefined ? undefined : offerTime(world, (at) => planTime(world, [id], at, now), time, backupAt);
       if (timePlan !== undefined && "rejected" in timePlan) return timePlan;
       const log = showLog(world, id, now);

@@ -15,16 +15,17 @@ import { fullNameField, volumeNameField } from "../../workloads/names/resolve.ts
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
+import { momentOf } from "./newest.ts";
 import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 import type { Backup } from "../job/shapes.ts";
 
-export const showBackup = ({ listedBytes, ...backup }: Backup): Backup => ({
-  ...backup,
-  bytes: backup.bytes ?? listedBytes ?? null,
-});
+export function showBackup(stored: Backup): Backup {
+  const { listedBytes, capturedAt: _capturedAt, ...backup } = stored;
+  return { ...backup, at: momentOf(stored), bytes: backup.bytes ?? listedBytes ?? null };
+}
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, dueAt, requested, startedAt, endedAt } = job.row;

@@ -10,6 +10,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import type { Next, VolumeBackupEvent } from "./events.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { listOwnerNames } from "../../workloads/names/application-names.ts";
+import { momentOf } from "./newest.ts";
 
 export interface CatalogRow {
   /** The index of its first entry. */
@@ -102,7 +103,8 @@ export function listIncompleteBackups(world: World, volume: string): ReadonlySet
 export function findLastBackupTime(world: World, volume: string): number | undefined {
   const incomplete = listIncompleteBackups(world, volume);
   const begunAt = world.get(volumes, volume)?.row.begunAt ?? -Infinity;
-  return catalogOf(world, volume).backups.findLast(({ id, at }) => at >= begunAt && !incomplete.has(id))?.at;
+  const last = catalogOf(world, volume).backups.findLast(({ id, at }) => at >= begunAt && !incomplete.has(id));
+  return last && momentOf(last);
 }
 
 export function evolveCatalog(
@@ -119,10 +121,13 @@ export function evolveCatalog(
       return { ...known, backups: [...known.backups, event.backup].slice(-backupsListedMax) };
     }
     case "VolumeBackupsListed": {
-      const sized = (backup: Backup): Backup => row.backups.find(({ id }) => id === backup.id) ?? backup;
+      const withKnown = (listed: Backup): Backup => {
+        const known = row.backups.find(({ id }) => id === listed.id) ?? listed;
+        return listed.capturedAt === undefined ? known : { capturedAt: listed.capturedAt, ...known };
+      };
       return {
         ...inRepository(row, event.location),
-        backups: event.backups.map(sized),
+        backups: event.backups.map(withKnown),
         ...(event.foreign && { foreign: event.foreign }),
         ...(event.includesShared === true && { searchedShared: event.location }),
       };

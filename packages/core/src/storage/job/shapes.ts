@@ -188,7 +188,10 @@ export type SetStep = typeof SetStep.Type;
 /** `id` is restic's short one. */
 export const Backup = Schema.Struct({
   id: BackupId,
+  /** In a catalog it is the start of its job, which orders it among the volume's restores. An answer has the moment that it holds. */
   at: Timestamp,
+  /** It has no write from after this time. Never in answers. Feature level 9. */
+  capturedAt: optional(Timestamp),
   /** In a catalog it is null unless a job of this cluster has made the backup. An answer then has `listedBytes` in its place. */
   bytes: Schema.NullOr(Index),
   /** Its size as the repository records it. Never in answers. Feature level 9. */
@@ -342,6 +345,8 @@ export const Outcome = Schema.Struct({
   isRepositoryLocal: optional(Schema.Literal(true)),
   /** Why the backup of a volume with a database is no base backup. Feature level 9. */
   databaseObstacle: optional(Fault),
+  /** The backup has no write from after this time. Feature level 9. */
+  capturedAt: optional(Timestamp),
   /** How long the instance was frozen. Feature level 9. */
   pausedMs: optional(Index),
   /** A file that keeps changing makes the pause long, or has failed the job. Feature level 9. */

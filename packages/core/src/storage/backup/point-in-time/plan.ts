@@ -17,6 +17,7 @@ import { secondText } from "../../../kernel/text/day-text.ts";
 import type { World } from "../../../kernel/world.ts";
 import type { Backup, JobTask, Snapshot } from "../../job/shapes.ts";
 import { volumes } from "../../volume/state.ts";
+import { momentOf } from "../newest.ts";
 import { planRestore } from "../replaced-data.ts";
 import { isLost } from "../restore-consent.ts";
 import { isMadeHere } from "../state.ts";
@@ -90,6 +91,7 @@ function chooseFiles(world: World, volume: string, at: number, now: number): Vol
   const backups = isSuccessor ? all.filter((backup) => backup.at < begunAt) : all;
   const isGone = isSuccessor || isLost({ volume, restorePlan: planRestore(world, volume) });
 
+  // Only a backup that began since then surely has all files of that time.
   const later = backups.find((backup) => backup.at >= at);
   const kept = isGone ? undefined : findKeptData(world, volume, backups, at);
   if (kept !== undefined && kept.at <= (later?.at ?? Infinity))
@@ -97,10 +99,11 @@ function chooseFiles(world: World, volume: string, at: number, now: number): Vol
 
   const isReplaced = later?.isAfterRestore === true || isRestoredBetween(world, volume, at, later?.at ?? Infinity);
   const doubt = isReplaced && { doubt: "replaced" as const };
-  if (later !== undefined) return { volume, task: restoreOf(volume, later), at: later.at, ...doubt };
+  if (later !== undefined) return { volume, task: restoreOf(volume, later), at: momentOf(later), ...doubt };
   if (!isGone) return { volume, task: null, at: now, ...doubt };
   const last = backups.at(-1);
-  return { volume, task: last === undefined ? null : restoreOf(volume, last), at: last?.at ?? now, doubt: "lost" };
+  if (last === undefined) return { volume, task: null, at: now, doubt: "lost" };
+  return { volume, task: restoreOf(volume, last), at: momentOf(last), doubt: "lost" };
 }
 
 /** What the first restore since `at` has replaced. In a new cluster that may be an empty volume, which never had the data of that time. */

@@ -2,7 +2,7 @@
 import type { World } from "../../../kernel/world.ts";
 import { hasCurrentLog, surelyCopiedUntil } from "../../database/state.ts";
 import type { Backup } from "../../job/shapes.ts";
-import { findRecoverable } from "../newest.ts";
+import { findRecoverable, momentOf } from "../newest.ts";
 import { catalogOf } from "../state.ts";
 import { resolveBackupPolicy } from "../target.ts";
 import { findRestoreAfterBackup, listBackups, listJobsOn } from "../timeline.ts";
@@ -62,7 +62,7 @@ function findRecovery(world: World, volume: string, spans: readonly Span[], now:
   // Until the restored database has begun a span of its own, the end of the log is the data that the restore has replaced.
   const replay = "replay" in restore.task ? restore.task.replay : undefined;
   if (replay === undefined) return undefined;
-  return { backup: backup.id, replay, at: replay.kind === "time" ? replay.at : (restore.outcome.replayedTo ?? backup.at) };
+  return { backup: backup.id, replay, at: replay.kind === "time" ? replay.at : (restore.outcome.replayedTo ?? momentOf(backup)) };
 }
 
 /** The seconds that all of these windows have. */

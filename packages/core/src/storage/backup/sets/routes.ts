@@ -170,13 +170,13 @@ function showSet(
   replacedBackups: ReadonlySet<string>,
 ): SetShown {
   const replaced = [...known.backups].flatMap(([volume, backup]) => (replacedBackups.has(backup.id) ? volume : []));
-  const { id, at, missing } = known;
+  const { id, missing } = known;
   const backups = Array.from(known.backups.values(), showBackup);
   const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
   const madeFor = backups.map(({ set }) => set?.application).find((name) => name !== undefined && !ownNames.includes(name));
   return {
     id,
-    at,
+    at: Math.max(...backups.map(({ at }) => at)),
     ...(madeFor !== undefined && { madeFor }),
     bytes: backups.some(({ bytes }) => bytes === null) ? null : backups.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0),
     oneMoment: isAlone || backups.every(({ set }) => set?.inStep === true),

@@ -9,6 +9,7 @@ import { changesName } from "../capture/parts.ts";
 import { inFolder } from "../capture/tree.ts";
 import { withScratch } from "../drivers/folder-content.ts";
 import { listEntries } from "./backup-files.ts";
+import { captureTimeTag } from "./capture-time.ts";
 import { packSecrets } from "./data-secrets.ts";
 import { databaseTags } from "./database-tags.ts";
 import { hostOf, type Job } from "./job.ts";
@@ -118,6 +119,7 @@ export async function storeSecondPart(job: Job, restic: Restic, first: FirstPart
     `root=${root}`,
     `bytes=${bytes}`,
   ];
+  if (job.outcome.capturedAt !== undefined) tags.push(captureTimeTag(job.outcome.capturedAt));
   if (isUnchanged) tags.push(`${unchangedTag}=true`);
   if (database !== undefined) tags.push(...databaseTags(database));
   await job.inSlot(async () => {

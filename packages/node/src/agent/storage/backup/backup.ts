@@ -11,6 +11,7 @@ import { inFolder } from "../capture/tree.ts";
 import { noData, type Disk } from "../drivers/content.ts";
 import { FolderContent } from "../drivers/folder-content.ts";
 import { backUpInPasses } from "./backup-in-passes.ts";
+import { captureTimeTag } from "./capture-time.ts";
 import { backUpDatabase, sparingDatabases } from "./databases.ts";
 import { hasFiles } from "./two-parts.ts";
 import { packSecrets } from "./data-secrets.ts";
@@ -138,6 +139,8 @@ async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic, keeps
 }
 
 function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
+  // A machine's copy has just been made, and a folder without a writer stays as it is now.
+  job.outcome.capturedAt ??= Date.now();
   return job.inSlot(() => upload(job, restic, reading));
 }
 
@@ -146,7 +149,9 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
   const isLive = consistency === "hook" || consistency === "none";
   const { root, ...source } = await describeSource(disk, isLive ? entranceOf(job) : inFolder, exclude);
   const tags = [...tagsOf(job, consistency), ...(await packSecrets(job, restic))];
+  if (!isLive && job.outcome.capturedAt !== undefined) tags.push(captureTimeTag(job.outcome.capturedAt));
   const { omission, ...made } = await runBackup(job, restic, { ...source, host: hostOf(volume, tenant), at, tags, rereadsAll });
+  if (isLive) job.outcome.capturedAt = Date.now();
   try {
     // Files that a running program has deleted meanwhile are no loss.
     if (omission !== null && !(isLive && omission.isDeleted)) throw explainOmission(omission);

@@ -42,7 +42,14 @@ export function refuseSecondMoment({ order: { set } }: Job): void {
     throw new Error("it was interrupted, and a second snapshot would be of another moment than the other volumes; try again");
 }
 
-export async function captureMoment(job: Job, capture: Capture): Promise<Consistency> {
+export async function captureMoment(job: Job, given: Capture): Promise<Consistency> {
+  const capture: Capture = {
+    ...given,
+    async take(pauseEnded) {
+      await given.take(pauseEnded);
+      if (job.order.task.kind === "backup") job.outcome.capturedAt = Date.now();
+    },
+  };
   const hasAllSteps = isInStep(job) && job.order.inPasses === true;
   // A hook may hold a lock or make a dump, so none runs while another volume's first pass may still take hours.
   if (hasAllSteps) await job.awaitStep("read", job.signal);

@@ -16,6 +16,8 @@ export interface Stored {
   readonly tags: ReadonlyMap<string, string>;
   /** The size of its files, which restic records from 0.17 on. */
   readonly bytes?: number;
+  /** By its node's clock, which restic records from 0.17 on. Of a backup in passes it is that of the second part. */
+  readonly upload?: { readonly startedAt: number; readonly endedAt: number };
   /** Its repository, if that is below the address. */
   readonly repository?: string;
   /** Of a backup in passes: the ids of both its snapshots (two-parts.ts). */
@@ -49,14 +51,25 @@ export function storedIn(text: string): readonly Stored[] {
   const all = ((list ?? []) as readonly unknown[])
     .map(asFields)
     .flatMap(({ id, time, hostname: host, tags, summary }): Stored[] => {
-      const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
-      if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax))
-        return [];
+      const at = parseTime(time);
+      if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || at === undefined) return [];
       const pairs = (Array.isArray(tags) ? tags : []).flatMap((tag) => (typeof tag === "string" ? [tag.split("=")] : []));
-      const size = summary === undefined ? {} : { bytes: asCount(asFields(summary)["total_bytes_processed"]) };
-      return [{ id, at, host, tags: new Map(pairs.map(([key = "", value = ""]) => [key, value])), ...size }];
+      const recorded = summary === undefined ? {} : parseSummary(asFields(summary));
+      return [{ id, at, host, tags: new Map(pairs.map(([key = "", value = ""]) => [key, value])), ...recorded }];
     });
   return all.toSorted((a, b) => a.at - b.at);
+}
+
+function parseTime(time: unknown): number | undefined {
+  const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
+  return at >= 0 && at <= timeMax ? at : undefined;
+}
+
+function parseSummary(summary: Fields): Pick<Stored, "bytes" | "upload"> {
+  const bytes = asCount(summary["total_bytes_processed"]);
+  const startedAt = parseTime(summary["backup_start"]);
+  const endedAt = parseTime(summary["backup_end"]);
+  return startedAt === undefined || endedAt === undefined ? { bytes } : { bytes, upload: { startedAt, endedAt } };
 }
 
 /** The second of two parts has the size of the whole backup in a tag. An empty volume's only file is a placeholder. */

@@ -4,6 +4,7 @@ import { listUnkept, withRecentBackups } from "@aether/core/internal/storage/bac
 import { repositoryOf } from "@aether/core/internal/storage/job/repository-names";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isAfterRestore, listSpentBackups } from "./after-restore.ts";
+import { captureTimeOf } from "./capture-time.ts";
 import { databaseOf } from "./database-tags.ts";
 import { hostOf, type Job } from "./job.ts";
 import { machineOf, volumesOf } from "./machine-tags.ts";
@@ -202,7 +203,9 @@ export const listed = (stored: readonly Claimed[]) =>
     const { set } = setLabelOf(each);
     const listedBytes = sizeOf(each);
     const database = databaseOf(each);
+    const capturedAt = captureTimeOf(each);
     const labels = {
+      ...(capturedAt !== undefined && { capturedAt }),
       ...(listedBytes !== undefined && { listedBytes }),
       ...(set && { set: each.keptFor === undefined ? set : { ...set, application: each.keptFor } }),
       ...(machine && { machine }),

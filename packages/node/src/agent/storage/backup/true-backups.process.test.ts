@@ -172,7 +172,10 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-img"))("a running mac
     node.running = { task: node.machine, pid: undefined };
     job.tasksChanged();
     await startMachine(node, file);
-    expect(await job.outcome).toEqual({ backup: expect.objectContaining({ consistency: "snapshot" }) });
+    expect(await job.outcome).toEqual({
+      backup: expect.objectContaining({ consistency: "snapshot" }),
+      capturedAt: expect.any(Number),
+    });
   });
 
   it("fails when the machine ends during the copy, and stores nothing", async () => {

@@ -20,7 +20,8 @@ export function joinBackups(snapshots: readonly Stored[]): readonly Stored[] {
     if (!first.tags.has(captureTag)) return first;
     const second = byKey.get(keyOf(secondHostOf(first.host), first));
     if (second === undefined) return [];
-    const joined = { ...first, tags: new Map([...first.tags, ...second.tags]), parts: [first.id, second.id] };
+    const tags = new Map([...first.tags, ...second.tags]);
+    const joined = { ...first, tags, parts: [first.id, second.id], ...(second.upload && { upload: second.upload }) };
     return second.tags.has(unchangedTag) ? joined : { ...joined, id: second.id, firstPart: first.id };
   });
 }

@@ -114,7 +114,7 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("a base backup
     const before = ["psql", "-h", home, "-U", "postgres", "-c", "insert into notes values ('hook')"];
     const policy = { ...defaultBackupPolicy, before, after: ["touch", join(home, "after")], maxPauseMs: 0 };
     const outcome = await node.start("data", { policy }).outcome;
-    expect(outcome).toEqual({ backup: expect.objectContaining({ consistency: "snapshot" }) });
+    expect({ ...outcome, capturedAt: undefined }).toEqual({ backup: expect.objectContaining({ consistency: "snapshot" }) });
     // The second flush is the last one before the end.
     expect(outcome.backup?.database).toMatchObject({ engine: "postgresql", path: "", logAfter: pieceOf(2) });
     expect(fs.existsSync(join(home, "after"))).toBe(true);

@@ -8,6 +8,7 @@ import { listFolder } from "@aether/system/internal/durable-file";
 import { removeFolder } from "../../../workloads/runtime/remove-tree.ts";
 import { refuseOverEarlier } from "../backup.ts";
 import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";
+import { captureTimeTag } from "../capture-time.ts";
 import { packSecrets } from "../data-secrets.ts";
 import { hostOf, type Job } from "../job.ts";
 import { diskTag, machineOf } from "../machine-tags.ts";
@@ -100,8 +101,10 @@ async function attempt(job: Job, restic: Restic, parent: Parent | undefined): Pr
   await mkdir(tree.folder, { recursive: true, mode: 0o700 });
   try {
     const captures: VmCapture[] = [];
+    let capturedAt = 0;
     await withCapture(job, { span, scratch, tree: tree.folder }, (captured) => {
       captures.push(captured.capture);
+      capturedAt = Date.now();
       return whileRoomLasts(
         () => roomIn(scratch),
         (full) => stageDisks(job, captured, { tree, upload, signal: AbortSignal.any([job.signal, full]) }),
@@ -112,7 +115,9 @@ async function attempt(job: Job, restic: Restic, parent: Parent | undefined): Pr
     const [capture = { consistency: "crash", pauseMs: 0 }] = captures;
     const consistency = consistencies[capture.consistency];
     const diskTags = listNamedVolumes(job).map(({ volume }, at) => `${diskTag(at)}=${volume}`);
-    const backup = await upload.finish([`consistency=${consistency}`, `moment=${span.until}`, ...diskTags, ...secretTags]);
+    const captureTags = [`consistency=${consistency}`, `moment=${span.until}`, captureTimeTag(capturedAt)];
+    const backup = await upload.finish([...captureTags, ...diskTags, ...secretTags]);
+    job.outcome.capturedAt = capturedAt;
     job.outcome.backup = { ...backup, consistency };
     job.outcome.capture = capture;
   } finally {
