@@ -193,8 +193,8 @@ describe.skipIf(!canRun)("a folder that is read in passes", { timeout: 120_000 }
     await lost.outcome;
     expect(node.countSnapshots()).toBe(5);
     expect((await node.run({ kind: "list", from: volume }, { tenant })).backups).toMatchObject([
-      { id: whole, listedBytes: 4 },
-      { id: dumped, listedBytes: 11 },
+      { id: whole, listedBytes: 4, capturedAt: expect.any(Number) },
+      { id: dumped, listedBytes: 11, capturedAt: expect.any(Number) },
     ]);
     expect([await upkeep(), node.countSnapshots()]).toMatchObject([[{ id: dumped, consistency: "frozen" }], 2]);
     expect(sh("cat dump file", await restoreCopy(node, dumped, { tenant }))).toBe("dumped\nold\n");
