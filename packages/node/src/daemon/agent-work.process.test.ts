@@ -102,7 +102,7 @@ describe("a process on a node", () => {
     await reaches({ phase: "running", health: "healthy", message: "", restarts: 0 });
   });
 
-  it("shows the last line of a failed check command, without the secret", async () => {
+  it("shows the errors of a failed check command, without the secret", async () => {
     put("secrets/db", "hunter2");
     const command = ["sh", "-c", 'echo connecting; echo first >&2; echo "wrong password $WORD for db" >&2; exit 2'];
     show(
@@ -113,7 +113,7 @@ describe("a process on a node", () => {
     );
     await reaches({
       phase: "failed",
-      message: "its health check failed: the command exited with code 2: wrong password *** for db",
+      message: "its health check failed: the command exited with code 2: first wrong password *** for db",
     });
   });
 

@@ -68,6 +68,8 @@ it("probes by HTTP, TCP and a command", { timeout: 30_000 }, async () => {
   await expect(tryProbe({ http: `http://${address}/` }, signal)).rejects.toThrow("answered with 503");
   await once(server.close(), "close");
   await expect(tryProbe({ tcp: address }, signal)).rejects.toThrow("ECONNREFUSED");
-  await expect(tryProbe({ command: ["sh", "-c", "echo sick >&2; exit 3"] }, signal)).rejects.toThrow("it ended with 3: sick");
+  await expect(tryProbe({ command: ["sh", "-c", "echo sick >&2; echo '  ^' >&2; exit 3"] }, signal)).rejects.toThrow(
+    "it ended with 3: sick ^",
+  );
   await expect(tryProbe({ command: ["/no/such"] }, signal)).rejects.toThrow("no such program");
 });

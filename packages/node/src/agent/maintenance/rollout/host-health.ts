@@ -114,7 +114,7 @@ async function ask(probe: Probe, signal: AbortSignal): Promise<void> {
     const [program = "", ...words] = probe.command;
     const { error, stdout, stderr } = await runTool(program, words, signal);
     if (error === null) return;
-    const line = (stderr.trim() || stdout.trim()).split("\n").at(-1)?.slice(0, 150) ?? "";
+    const line = (stderr.trim() || stdout.trim()).replaceAll(/\s+/g, " ").slice(0, 150);
     const cause = error.code === "ENOENT" ? "there is no such program" : `it ended with ${error.code ?? error.signal}`;
     throw new Error(line === "" ? cause : `${cause}: ${line}`);
   }

@@ -5,9 +5,8 @@ const secret = 'pä55/w"rd+7Kq2xZ9mT4';
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 it("output becomes one short line of plain text", () => {
-  expect(redactedExcerpt("\u001B[31mno\u001B[0m\r\n\tdata\u202Ebase\0", [], "start")).toBe("no database");
-  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [], "start")).toBe(`a${"x".repeat(199)}…`);
-  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [], "end")).toBe(`…${"x".repeat(199)}z`);
+  expect(redactedExcerpt("\u001B[31mno\u001B[0m\r\n\tdata\u202Ebase\0", [])).toBe("no database");
+  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [])).toBe(`a${"x".repeat(199)}…`);
 });
 
 it.each([
@@ -19,12 +18,12 @@ it.each([
   ["in hex", secret, Buffer.from(secret).toString("hex")],
   ["of which one line is printed", "first line\nk3y", "k3y"],
 ])("a secret %s is hidden", (_how, value, printed) => {
-  expect(redactedExcerpt(`denied for ${printed} at db`, [value], "end")).toBe("denied for *** at db");
+  expect(redactedExcerpt(`denied for ${printed} at db`, [value])).toBe("denied for *** at db");
 });
 
 it.each(["a:", "ab:", "abc:"])("a secret in Basic authentication after %s is hidden", (user) => {
   const userChars = Math.ceil((user.length * 4) / 3);
-  expect(redactedExcerpt(base64(user + secret), [secret], "end")).toMatch(new RegExp(`^.{${userChars}}\\*{3}.?=*$`));
+  expect(redactedExcerpt(base64(user + secret), [secret])).toMatch(new RegExp(`^.{${userChars}}\\*{3}.?=*$`));
 });
 
 it("a very short value is hidden as a word, and leaves other words whole", () => {
@@ -34,10 +33,9 @@ it("a very short value is hidden as a word, and leaves other words whole", () =>
     "shell has crashed with DEBUG=***",
     "*** is down, says ***",
   ]);
-  expect(redactedExcerpt("mysql -proot", ["root"], "end")).toBe("mysql -p***");
+  expect(redactedExcerpt("mysql -proot", ["root"])).toBe("mysql -p***");
 });
 
 it("a secret that the cut divides is hidden", () => {
-  expect(redactedExcerpt(`${"-".repeat(197)}${secret}`, [secret], "start")).toBe(`${"-".repeat(197)}***…`);
-  expect(redactedExcerpt(`${secret}${"-".repeat(197)}`, [secret], "end")).toBe(`…***${"-".repeat(197)}`);
+  expect(redactedExcerpt(`${"-".repeat(197)}${secret}`, [secret])).toBe(`${"-".repeat(197)}***…`);
 });

@@ -8,16 +8,14 @@ const pieceChars = 8;
 const inWordCharsMin = 4;
 const wordPattern = /[\p{L}\p{N}]+(?:[._-][\p{L}\p{N}]+)*/gu;
 
-/** `keep`: the side that is shown of a long text. */
-export function redactedExcerpt(output: string, secrets: readonly string[], keep: "start" | "end"): string {
-  const cut = (text: string, chars: number): string => (keep === "start" ? text.slice(0, chars) : text.slice(-chars));
+/** The beginning, since programs name the error first, and add its place and hints after it. */
+export function redactedExcerpt(output: string, secrets: readonly string[]): string {
   const whole = plain(output);
   // The margin lets a secret be recognised that the cut divides.
-  const text = cut(whole, shownCharsMax + pieceChars);
+  const text = whole.slice(0, shownCharsMax + pieceChars);
   const marked = [...hiddenIn([text], secrets)].map((isHidden, at) => (isHidden === 1 ? "\0" : text[at])).join("");
-  const shown = cut(marked, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
-  if (whole.length <= shownCharsMax) return shown;
-  return keep === "start" ? `${shown}…` : `…${shown}`;
+  const shown = marked.slice(0, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
+  return whole.length <= shownCharsMax ? shown : `${shown}…`;
 }
 
 /** Each line has at most `charsMax` characters, and empty ones are left out. A secret is also recognised where a line break divides it. */
@@ -78,7 +76,7 @@ function encodedForms(secret: string): readonly string[] {
       .slice(Math.ceil((before * 4) / 3), Math.floor(((before + bytes.length) * 4) / 3)),
   );
   const encoded = [...base64, bytes.toString("hex")];
-  // Only the last line of a command's output is shown.
+  // A program may print a single line of a secret.
   const lines = secret.split("\n", 100).filter((line) => line.length < pieceChars && /\w/.test(line));
   return [
     ...[secret, ...lines, encodeURIComponent(secret.toWellFormed()), JSON.stringify(secret).slice(1, -1)].map(plain),

@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
+import { PassThrough, Readable } from "node:stream";
 import { expect, it } from "vitest";
-import type { Task } from "../runtime/runtime.ts";
+import type { Execution, Task } from "../runtime/runtime.ts";
 import { checkHealth } from "./health-check.ts";
 
 it.each([
@@ -17,5 +18,16 @@ it.each([
   const exec = () => Promise.reject(new Error("no command is run"));
   await expect(checkHealth(task as unknown as Task, exec, new AbortController().signal)).rejects.toThrow(
     `nothing listens on 127.0.0.1:${port}; the program must listen on ${references}`,
+  );
+});
+
+it("a failed command is quoted from its beginning, in one line and without secrets", async () => {
+  const errors = `ERROR:  relation "notes" does not exist\nLINE 1: select hunter2\n     ^\n${"more\n".repeat(2_000)}`;
+  const streams = { stdin: new PassThrough(), stdout: Readable.from([]), stderr: Readable.from([errors]) };
+  const exec = async () => ({ ...streams, exited: Promise.resolve(1) }) as unknown as Execution;
+  const task = { template: { health: { type: "exec" } } } as unknown as Task;
+  const secrets = { of: () => Promise.reject(new Error("not read")), valuesOf: async () => ["hunter2"] };
+  await expect(checkHealth(task, exec, new AbortController().signal, "health", secrets)).rejects.toThrow(
+    /^the command exited with code 1: ERROR: relation "notes" does not exist LINE 1: select \*{3} \^ more.{100,140}…$/,
   );
 });

@@ -38,7 +38,7 @@ export async function checkHealth(
       : await askPort(task, check, signal, secrets);
   if (failure === undefined) return;
   const values = failure.output === "" ? undefined : await secrets?.valuesOf(task).catch(() => undefined);
-  const excerpt = values === undefined ? "" : redactedExcerpt(failure.output, values, check.type === "exec" ? "end" : "start");
+  const excerpt = values === undefined ? "" : redactedExcerpt(failure.output, values);
   throw new Error(excerpt === "" ? failure.reason : `${failure.reason}: ${excerpt}`);
 }
 
@@ -127,17 +127,17 @@ async function resolveHeaders(task: Task, check: Check, secrets: Secrets | undef
   return headers;
 }
 
-/** The output of a failure is the last line of standard error, or of standard output if that is empty. */
+/** The output of a failure is the beginning of standard error, or of standard output if that is empty. */
 async function runCommand(execution: Execution, signal: AbortSignal): Promise<Failure> {
   const listener = addAbortListener(signal, () => execution.kill());
   execution.stdin.end();
   const outputs = [execution.stderr, execution.stdout];
   const printed = ["", ""];
   for (const [at, output] of outputs.entries())
-    output.setEncoding("utf8").on("data", (chunk: string) => (printed[at] = `${printed[at]}${chunk}`.slice(-keptCharsMax)));
+    output.setEncoding("utf8").on("data", (chunk: string) => (printed[at] = `${printed[at]}${chunk}`.slice(0, keptCharsMax)));
   const code = await execution.exited.finally(() => listener[Symbol.dispose]());
   if (code === 0) return undefined;
   await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(lastOutputMs)]);
   const text = printed.map((each) => each.trim()).find((each) => each !== "") ?? "";
-  return { reason: `the command exited with code ${code}`, output: text.slice(text.lastIndexOf("\n") + 1) };
+  return { reason: `the command exited with code ${code}`, output: text };
 }

@@ -81,7 +81,7 @@ export class Apt {
       "--show",
       format,
     ]);
-    if (!isOk) throw new Error(`dpkg cannot list the packages: ${output.trim().split("\n").at(-1)}`);
+    if (!isOk) throw new Error(`dpkg cannot list the packages: ${output.trim().split("\n").slice(-3).join(" ")}`);
     const packages = new Map<string, InstalledPackage>();
     for (const [name = "", architecture, wish, , state = "", version = ""] of output.split("\n").map((line) => line.split(" "))) {
       if (state === "" || state === "not-installed" || state === "config-files") continue;
