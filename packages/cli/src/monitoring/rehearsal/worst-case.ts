@@ -1,7 +1,13 @@
 /** The note of `aether health` about the node whose loss would do most harm. */
 import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
-import type { Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
-import { formatVerdict, worstOutcomeFirst } from "@aether/core/internal/monitoring/rehearsal/verdicts";
+import type { Outcome, Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
+import {
+  downAlready,
+  formatDataLoss,
+  formatDowntime,
+  formatVerdict,
+  worstOutcomeFirst,
+} from "@aether/core/internal/monitoring/rehearsal/verdicts";
 import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { Failure } from "../../base/terminal/failure.ts";
@@ -29,9 +35,16 @@ export function describeWorstCase({ losses, untried, at }: Rehearsal): readonly 
     .toSorted(worstOutcomeFirst);
   if (worst === undefined) return [];
   const doubt = untried.length === 0 ? "" : " (not all nodes were tried)";
-  // The first cause of a loss of data begins with the volume, and where it comes back from.
-  const volume = worst.verdict === "loses-data" ? ` (${worst.causes[0]?.split(";")[0]})` : "";
-  return [
-    `if ${worst.node} dies, ${worst.application} ${formatVerdict(worst, at)}${volume}${doubt}; see: aether cluster rehearse`,
-  ];
+  return [`if ${worst.node} dies, ${worst.application} ${describeOutcome(worst, at)}${doubt}; see: aether cluster rehearse`];
+}
+
+function describeOutcome(outcome: Outcome, now: number): string {
+  if (outcome.verdict !== "loses-data") return formatVerdict(outcome, now);
+  const [ofData = "", ofDowntime = ""] = outcome.causes;
+  // The cause of a loss of data begins with the volume, and where it comes back from.
+  const volume = `(${ofData.split(";")[0]})`;
+  if (outcome.availability !== "unknown") return `${formatVerdict(outcome, now)} ${volume}`;
+  const loss = `${formatDataLoss(outcome, now)} ${volume}`;
+  // A service that is down has its own line.
+  return ofDowntime.endsWith(downAlready) ? loss : `${loss}, and ${formatDowntime(outcome)}, because ${ofDowntime}`;
 }

@@ -25,15 +25,24 @@ export const worstOutcomeFirst = (one: Rated, other: Rated): number =>
   (one.dataSince ?? 0) - (other.dataSince ?? 0) ||
   longestDowntimeFirst(one, other);
 
-/** Goes on from the application's name. */
-export function formatVerdict({ verdict, availability, afterMs, dataSince }: Rated, now: number): string {
-  const downtime = {
+/** Ends the cause of an outcome that is unknown because a service is down before any loss. */
+export const downAlready = "does not serve now";
+
+/** Goes on from the application's name, as do its two parts below. */
+export function formatVerdict(rated: Rated, now: number): string {
+  return rated.verdict === "loses-data" ? `${formatDataLoss(rated, now)}, and ${formatDowntime(rated)}` : formatDowntime(rated);
+}
+
+export function formatDowntime({ availability, afterMs }: Downtime): string {
+  return {
     serves: "keeps serving",
     returns: `returns by itself after about ${spanText(afterMs ?? 0)}`,
-    unknown: "has an unknown outcome",
+    unknown: "has an unknown downtime",
     waits: "waits for a person",
   }[availability];
-  if (verdict !== "loses-data") return downtime;
-  const loss = dataSince === null ? "all data of a volume" : `the data of the last ${spanText(Math.max(0, now - dataSince))}`;
-  return `loses ${loss}, and ${downtime}`;
+}
+
+export function formatDataLoss({ dataSince }: Rated, now: number): string {
+  if (dataSince === null) return "loses all data of a volume";
+  return `loses the data of the last ${spanText(Math.max(0, now - dataSince))}`;
 }
