@@ -91,18 +91,16 @@ it("an application that was down before the change is not waited for", async () 
   expect(await change([waiting], [starting], [waiting])).toEqual({ code: exit.done, printed: "", seconds: 0 });
 });
 
-it("a success without a visitor says what it rests on, and suggests a check only to a service without one", async () => {
+it("a success without a visitor says what it rests on", async () => {
   async function printed(...askedPages: readonly object[]): Promise<string> {
     let text = "";
     const call = async () => ({ state: "serves", outages: [], askedPages });
     await awaitServing({ call } as unknown as Api, { err: (line: string) => void (text += line) } as Shell, {});
     return text;
   }
-  const page = { service: "notes/web", route: "notes.test/", status: 200, hasCheck: true };
+  const page = { route: "notes.test/", status: 200 };
   const basis = "no visitor came, so Aether asked only notes.test/ (status 200)";
-  const advice = "; a health check in notes/web of a page that needs the database would tell more";
   expect(await printed()).toBe("");
   expect(await printed(page)).toBe(`${basis}\n`);
-  expect(await printed({ ...page, hasCheck: false })).toBe(`${basis}${advice}\n`);
   expect(await printed(page, page, page, page)).toMatch(/^[^\n]* 2 more\n$/);
 });

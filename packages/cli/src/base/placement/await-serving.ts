@@ -1,6 +1,7 @@
 /** The end of every command that changes what runs: it waits until the members say that visitors are served, or tells what is down. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
-import type { AskedPage, Serving, ServingScope } from "@aether/core/internal/delivery/application/serving";
+import type { Serving, ServingScope } from "@aether/core/internal/delivery/application/serving";
+import type { FrontPage } from "@aether/core/internal/delivery/routing/front-page";
 import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import { clientOf, type Api } from "../context/api.ts";
 import { allItems, listRoute } from "../context/list-items.ts";
@@ -35,7 +36,7 @@ export interface Ending {
 interface Polled {
   readonly ending: Ending;
   readonly hasWaited: boolean;
-  readonly askedPages: readonly AskedPage[];
+  readonly askedPages: readonly FrontPage[];
 }
 
 /** For a command that fails when time is over. One that only warns gives up sooner. */
@@ -125,7 +126,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   let lastStartingAt = performance.now();
   let unchanged = before;
   let hasWaited = false;
-  let askedPages: readonly AskedPage[] = [];
+  let askedPages: readonly FrontPage[] = [];
 
   const hasFailedBefore = ({ id, why }: Outage): boolean => failedPages.some((page) => page.id === id && page.why === why);
   // No such command brings a lost entrance back.
@@ -175,13 +176,10 @@ function listAwaited(outages: readonly Outage[], unchanged: readonly Outage[]): 
 }
 
 /** A front page may be static, and answer while every other request fails. */
-function formatAskedPages(pages: readonly AskedPage[]): string {
+function formatAskedPages(pages: readonly FrontPage[]): string {
   if (pages.length === 0) return "";
   const answers = pages.map(({ route, status }) => `${route} (status ${status})`);
-  const unchecked = pages.find(({ hasCheck }) => !hasCheck)?.service;
-  const advice =
-    unchecked === undefined ? "" : `; a health check in ${unchecked} of a page that needs the database would tell more`;
-  return `${printable(`no visitor came, so Aether asked only ${someOf(answers, shownPagesMax)}${advice}`)}\n`;
+  return `${printable(`no visitor came, so Aether asked only ${someOf(answers, shownPagesMax)}`)}\n`;
 }
 
 function formatOutages(down: readonly Outage[]): string {

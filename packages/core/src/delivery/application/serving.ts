@@ -45,15 +45,7 @@ export interface Serving {
   readonly state: (typeof servingStates)[number];
   readonly outages: readonly Outage[];
   /** Of the services that serve, and that nobody has visited. Absent if there are none. */
-  readonly askedPages?: readonly AskedPage[];
-}
-
-/** A front page that has answered in the place of visitors' requests. */
-export interface AskedPage extends FrontPage {
-  /** The full name. */
-  readonly service: string;
-  /** Whether the service has a check that does more than connect. */
-  readonly hasCheck: boolean;
+  readonly askedPages?: readonly FrontPage[];
 }
 
 /** A database that refuses may fail only the writes, which are the smaller part of most sites' requests. */
@@ -74,15 +66,8 @@ export function decideServing(
   if (outages.some(({ outlook }) => outlook !== "starting")) return { state: "down", outages };
   if (outages.length > 0) return { state: "starting", outages };
   const isPaused = ids.length === 0 || ids.some((id) => isHeldBack(world, id));
-  const askedPages = ids.flatMap((id) => listAskedPages(world, id, visits.get(id)));
+  const askedPages = ids.flatMap((id) => visits.get(id)?.frontPages ?? []);
   return { state: isPaused ? "paused" : "serves", outages, ...(askedPages.length > 0 && { askedPages }) };
-}
-
-function listAskedPages(world: World, id: string, visit: Visit | undefined): readonly AskedPage[] {
-  if (visit === undefined) return [];
-  const template = (world.get(services, id)?.row.stable ?? world.get(workloads, id)?.row)?.spec.template;
-  const hasCheck = [template?.health, template?.readiness].some((check) => check !== undefined && check.type !== "tcp");
-  return visit.frontPages.map(({ route, status }) => ({ service: fullNameOf(world, id), route, status, hasCheck }));
 }
 
 /** The path that a visitor has asked for may hold a token, as that of a link to reset a password does. */
@@ -118,7 +103,7 @@ export function listCompanions(world: World, id: string): readonly string[] {
   return [...new Set([...listInScope(world, { workloads: [id] }), ...listNeeded(world, id)])];
 }
 
-function isStopped(world: World, id: string): boolean {
+export function isStopped(world: World, id: string): boolean {
   const service = world.get(services, id)?.row;
   if (service !== undefined) return endsUpStopped(service) || service.total === 0;
   const workload = world.get(workloads, id)?.row;
@@ -140,7 +125,7 @@ function findStoppedNeed(world: World, id: string): Outage | undefined {
   });
 }
 
-function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
+export function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
   const why = visit && (describeVisitors(world, visit.visitors) ?? describeFrontPages(visit.frontPages));
   return why === undefined ? undefined : toOutage(world, id, { rule: "route-failing", why, outlook: "failing" });
 }

@@ -14,10 +14,8 @@ import { workloads } from "../../workloads/workload/state.ts";
 export const visitedServicesMax = 100;
 
 const AskedPage = Schema.Struct({
-  service: Schema.String,
   route: Schema.String,
   status: Schema.NullOr(Count),
-  hasCheck: Schema.Boolean,
 });
 
 export const findingRoutes = routeGroup("findings", "What is wrong, whom it harms, and what to do.", {

@@ -126,14 +126,13 @@ it("takes a volume or a release for its whole application, and an unknown name f
   expect(scopes.map((scope) => listInScope(world, scope).toSorted().join(" "))).toEqual(["db web", "db web", "db web", ""]);
 });
 
-it("tells which pages were asked in the place of visitors, and counts no check that only connects", async () => {
+it("tells which pages were asked in the place of visitors", async () => {
   const page = { route: "web.example.com/", status: 200 };
   const listAsked = ({ world, clock }: Site, frontPages = [page]) =>
     decideServing(world, ["web"], new Map([["web", { visitors: noTraffic, frontPages }]]), clock.now()).askedPages;
-  const unchecked = await shop();
-  expect(listAsked(unchecked)).toEqual([{ ...page, service: "shop/web", hasCheck: false }]);
-  expect(listAsked(unchecked, [])).toBeUndefined();
-  expect(listAsked(await shop('health = { path = "/up" }'))).toMatchObject([{ hasCheck: true }]);
+  const site = await shop();
+  expect(listAsked(site)).toEqual([page]);
+  expect(listAsked(site, [])).toBeUndefined();
 });
 
 it("a release names the service that it waits for only while that has no ready instance", async () => {
