@@ -6,13 +6,15 @@ import type { Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
 import {
   decideServing,
+  findFailingRequests,
   isHeldBack,
+  isStopped,
   listCompanions,
   listToVisit,
   visitFor,
   type Visit,
 } from "../../delivery/application/serving.ts";
-import { endsUpStopped, services } from "../../delivery/application/state.ts";
+import { endsUpStopped, isPreview, services } from "../../delivery/application/state.ts";
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { routings } from "../../delivery/routing/state.ts";
@@ -22,16 +24,16 @@ import { nodeOrigin } from "../../kernel/condition.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 import type { World } from "../../kernel/world.ts";
-import { hasReadyInstance, isDown, listNeeded, traceWork } from "../../scheduling/workload/trace.ts";
+import { hasReadyInstance, isDown, listNeeded } from "../../scheduling/workload/trace.ts";
 import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
-import { isActive, isUnready, placements } from "../../workloads/placement/state.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { isUnready } from "../../workloads/placement/state.ts";
 import { alertRuleTable } from "../alert-rule/rules.ts";
 import { alerts, isCovered, silencePatterns } from "../alert/state.ts";
 import { maySeeThing } from "../finding/visibility.ts";
+import { hasFault, isInterrupted, listActive } from "./interruptions.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { buildReason, withStatus } from "./wording.ts";
 
@@ -67,18 +69,25 @@ export function withFailingServices(world: World, verdict: Verdict, traffic: Rec
     maySeeThing(world, reader, { noun: services.name, id }),
   );
   const down = ids.flatMap((id) => findDown(world, id, now) ?? []);
-  const failing = ids.flatMap((id) => findFailing(world, id, traffic, reader) ?? []);
   // Every release and restart passes through a start, so a start counts only beside a finding about a node.
   const hasNodeFinding = verdict.reasons.some(({ origin }) => origin?.startsWith(nodeOrigin("")));
   const { passing = [], harmful = [] } = Object.groupBy(down, ({ id, outlook }) => {
-    const isOrdinary = outlook === "starting" && !hasNodeFinding;
-    return isOrdinary || traceWork(world, id, now).isPlanned === true ? "passing" : "harmful";
+    const isOrdinary = outlook === "starting" && !hasNodeFinding && !hasFault(world, id);
+    const isPlanned = isPreview(world, id) || [...listNeeded(world, id)].some((each) => isInterrupted(world, each, now));
+    return isOrdinary || isPlanned ? "passing" : "harmful";
   });
-  const stops = describeStops(world, ids, traffic, reader);
+  const failing = ids
+    .filter((id) => !harmful.some((outage) => outage.id === id))
+    .flatMap((id) => findFailing(world, id, traffic, reader) ?? []);
+  const stops = describeStops(world, ids, failing);
+  const others = failing.filter(({ id }) => !stops.reasons.some(({ thing }) => thing?.id === id));
   const reasons = [
     ...verdict.reasons,
     ...toReason(serviceDown.name, harmful),
-    ...toReason(routeFailing, failing),
+    ...toReason(
+      routeFailing,
+      others.map((outage) => withStoppedCompanion(world, ids, outage)),
+    ),
     ...stops.reasons,
   ];
   const notes = [...stops.notes, ...toReason(serviceDown.name, passing).map(({ summary }) => summary), ...(verdict.notes ?? [])];
@@ -86,7 +95,7 @@ export function withFailingServices(world: World, verdict: Verdict, traffic: Rec
 }
 
 /** A stop is deliberate, so it raises no alert. It is a note while a running service uses what is stopped, and a warning once that fails requests. */
-function describeStops(world: World, ids: readonly string[], traffic: RecentTraffic, reader: Identity) {
+function describeStops(world: World, ids: readonly string[], failures: readonly Outage[]) {
   const reasons: Reason[] = [];
   const notes: string[] = [];
   const stopped = new Set(ids.filter((id) => isStoppedService(world, id)));
@@ -96,10 +105,7 @@ function describeStops(world: World, ids: readonly string[], traffic: RecentTraf
   for (const [used, users] of Map.groupBy(uses, (use) => use.used)) {
     const name = fullNameOf(world, used);
     const next = { when: "to start it", command: `aether app start ${name}` };
-    const [failing] = users.flatMap(({ user }) => {
-      if (isHeldBack(world, user) || isLeftToAlerts(world, routeFailing, user)) return [];
-      return describeFailing(world, user, recallErrors(world, user, traffic, reader), traffic.now) ?? [];
-    });
+    const failing = failures.find(({ id }) => users.some(({ user }) => user === id));
     if (failing === undefined) {
       const names = users.map(({ user }) => fullNameOf(world, user));
       notes.push(
@@ -111,6 +117,14 @@ function describeStops(world: World, ids: readonly string[], traffic: RecentTraf
     }
   }
   return { reasons, notes };
+}
+
+/** The services of a Compose project need each other without declaring it, so this may be the cause. */
+function withStoppedCompanion(world: World, visible: readonly string[], outage: Outage): Outage {
+  const stopped = listCompanions(world, outage.id).find((id) => visible.includes(id) && isStopped(world, id));
+  if (stopped === undefined) return outage;
+  const state = isStoppedService(world, stopped) ? "stopped" : "scaled to 0";
+  return { ...outage, why: `${outage.why}, while ${fullNameOf(world, stopped)} is ${state}` };
 }
 
 function isStoppedService(world: World, id: string): boolean {
@@ -138,16 +152,22 @@ function describeDown(world: World, { id, outlook, why }: Outage): string {
 }
 
 function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {
-  const visit = recallVisit(world, id, traffic, reader);
-  return visit === undefined || isLeftToAlerts(world, routeFailing, id)
-    ? undefined
-    : describeFailing(world, id, visit, traffic.now);
+  const visit = recallErrors(world, id, traffic, reader);
+  if (visit === undefined || isLeftToAlerts(world, routeFailing, id) || areErrorsExplained(world, id, traffic.now))
+    return undefined;
+  const outage = findFailingRequests(world, id, visit);
+  return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
 }
 
-function describeFailing(world: World, id: string, visit: Visit | undefined, now: number): Outage | undefined {
-  if (visit === undefined) return undefined;
-  const [outage] = decideServing(world, [id], new Map([[id, visit]]), now).outages;
-  return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
+/** Only the operator's own word or act excuses failed requests. Another outage does not, and neither does a stop of another service. */
+function areErrorsExplained(world: World, id: string, now: number): boolean {
+  if (isHeldBack(world, id) || (isDown(world, id) && isLeftToAlerts(world, serviceDown.name, id))) return true;
+  const isKnownDown = (needed: string): boolean =>
+    !hasReadyInstance(world, needed) &&
+    (world.get(routings, needed)?.row.maintenance !== undefined || isSilenced(world, serviceDown.name, needed));
+  return (
+    [...listNeeded(world, id)].some(isKnownDown) || listCompanions(world, id).some((each) => isInterrupted(world, each, now))
+  );
 }
 
 /** The visit that the counted requests stand for, if enough of them have failed. It costs the service no request. */
@@ -194,18 +214,15 @@ function findLastChange(world: World, id: string): number {
   return Math.max(world.get(routings, id)?.at ?? 0, ...times);
 }
 
-const listActive = (world: World, service: string) =>
-  world
-    .by(workloads, "service", service)
-    .flatMap(({ id }) => world.by(placements, "workload", id))
-    .filter(({ row }) => isActive(row));
-
 /** Whether an alert names the service already, or the operator wants to hear nothing of it. */
 function isLeftToAlerts(world: World, rule: string, service: string): boolean {
   if (world.get(alertRuleTable, rule)?.row.enabled === false) return true;
-  if (isCovered(silencePatterns(world), alertId(rule, service))) return true;
+  if (isSilenced(world, rule, service)) return true;
   return world.by(alerts, "firing", rule).some(({ id, row }) => subjectOf(id) === service || row.subjects.includes(service));
 }
+
+const isSilenced = (world: World, rule: string, service: string): boolean =>
+  isCovered(silencePatterns(world), alertId(rule, service));
 
 /** One reason for all. It has no origin, because at the head of a node's findings it would hide their remedy. */
 function toReason(rule: string, [first, ...others]: readonly Outage[]): readonly Reason[] {

@@ -35,12 +35,19 @@ function traceService(world: World, own: string, now: number): Trace {
   if (lost !== undefined) return { origin: nodeOrigin(lost.id) };
   const origin = `service/${root}`;
   if (down === undefined) return { origin };
+  const isPlanned = isDownForWork(world, root, now) || wanted.some((each) => hasDataJustMoved(world, each, now));
+  return { origin, isPlanned };
+}
+
+/** Whether it has no ready instance while work that interrupts it is under way: on its nodes, on its data, or a restart. */
+export function isDownForWork(world: World, id: string, now: number): boolean {
+  if (hasReadyInstance(world, id)) return false;
+  const wanted = wantedWorkloads(world, id);
+  const nodes = wanted.flatMap((workload) => nodesOf(world, workload));
   const isOffDuty =
     nodes.length > 0 &&
-    nodes.every(({ id, row }) => row.duty === "draining" || row.duty === "decommissioned" || isWorkedOn(world, id));
-  const isOrdered = (each: Workload) =>
-    isDataMoving(world, each) || hasDataJustMoved(world, each, now) || isRestarting(world, each, now);
-  return { origin, isPlanned: isOffDuty || wanted.some(isOrdered) };
+    nodes.every((node) => node.row.duty === "draining" || node.row.duty === "decommissioned" || isWorkedOn(world, node.id));
+  return isOffDuty || wanted.some((each) => isDataMoving(world, each) || isRestarting(world, each, now));
 }
 
 /** The service or workload itself, then what it uses, and so on. */
@@ -57,7 +64,7 @@ function workloadsOf(world: World, id: string): readonly Workload[] {
   return releases.length > 0 ? releases : [world.get(workloads, id) ?? []].flat();
 }
 
-const wantedWorkloads = (world: World, id: string) => workloadsOf(world, id).filter(({ row }) => wantsInstances(row));
+export const wantedWorkloads = (world: World, id: string) => workloadsOf(world, id).filter(({ row }) => wantsInstances(row));
 
 /** Whether it should run, and no instance of any release is ready. */
 export const isDown = (world: World, id: string): boolean =>
@@ -90,7 +97,7 @@ const isDataMoving = (world: World, workload: Workload): boolean =>
   );
 
 /** The instances start only when the data is in place. Work that has failed excuses nothing, and no work excuses a crash. */
-function hasDataJustMoved(world: World, workload: Workload, now: number): boolean {
+export function hasDataJustMoved(world: World, workload: Workload, now: number): boolean {
   const ends = volumesOfWorkload(world, workload.id).flatMap(({ id }) => [
     ...world
       .by(volumeJobs, "volume", id)

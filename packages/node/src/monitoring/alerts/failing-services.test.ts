@@ -128,6 +128,21 @@ describe("a stopped service", () => {
     expect(verdict.notes ?? []).not.toContain(note);
   });
 
+  it("is named beside the failed requests of one that does not declare it", async () => {
+    const site = await serving(withDatabase.replace('uses = ["db"]', ""));
+    await site.order("StopService", "db");
+    await site.pass(30_000);
+    expect(askHealth(site).status).toBe("healthy");
+    expect(askHealth(site, onlyVisitor).headline).toMatch(/^shop\/web has failed 6 .*, while shop\/db is stopped$/);
+  });
+
+  it("that is scaled to 0 excuses no failed request", async () => {
+    const site = await serving(withDatabase);
+    await site.order("ScaleService", "db", { total: 0, floor: 0, cause: "a test" });
+    await site.pass(30_000);
+    expect(askHealth(site, onlyVisitor).headline).toMatch(/^shop\/web has failed 6 .*, while shop\/db is scaled to 0$/);
+  });
+
   it("is no warning while its user is in maintenance", async () => {
     const site = await stop("db");
     await site.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
@@ -147,6 +162,39 @@ describe("a service without a ready instance", () => {
     const site = await serving(withDatabase);
     site.report(site.deployment("db.1").workload, waitsForDisk);
     expect(askHealth(site)).toMatchObject({
+      status: "healthy",
+      notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
+    });
+  });
+
+  const failsCheck = { health: "unhealthy", message: "its readiness check failed: no table" };
+
+  it.each([failsCheck, { phase: "starting", restarts: 1 }])("is a warning at once if it has served: %o", async (report) => {
+    const site = await serving(withDatabase);
+    site.report(site.deployment("db.1").workload, report);
+    expect(askHealth(site)).toMatchObject({ status: "warning", reasons: [{ rule: "service-down" }] });
+  });
+
+  it.each([failsCheck, waitsForDisk])("hides no failed requests of another: %o", async (report) => {
+    const site = await serving(withDatabase);
+    await site.pass(60_000);
+    site.report(site.deployment("db.1").workload, report);
+    expect(askHealth(site, onlyVisitor).reasons.map(({ rule }) => rule)).toContain("route-failing");
+  });
+
+  it("explains the failed requests of its user while it is silenced", async () => {
+    const site = await serving(withDatabase);
+    await site.order("SilenceAlerts", "*:db", { forMs: 600_000, because: "" });
+    site.report(site.deployment("db.1").workload, failsCheck);
+    expect(askHealth(site, onlyVisitor).status).toBe("healthy");
+  });
+
+  it("explains failed requests during a planned restart", async () => {
+    const site = await serving(withDatabase);
+    site.reportOf = ({ row }) => (row.workload.startsWith("db") ? { phase: "starting" } : {});
+    await site.order("RestartService", "db");
+    await site.pass(15_000);
+    expect(askHealth(site, onlyVisitor)).toMatchObject({
       status: "healthy",
       notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
     });
