@@ -90,6 +90,10 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
   ].toSorted((a, b) => b[2] - a[2]);
   if (sources.length === 0) return null;
   const chosen = (answers: Answers) => (source ?? answers["source"] ?? "").split(" ") as [kind: string, name: string];
+  const dataAtOf = (answers: Answers): number | undefined => {
+    const from = chosen(answers).join(" ");
+    return from === "log" ? Infinity : sources.find(([name]) => name === from)?.[1];
+  };
   return (
     <Action
       label="Restore"
@@ -109,23 +113,27 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
         return { kind: "restore", from: id, backup: backups.find((one) => shownBackupId(one) === name)?.id ?? name };
       })}
     >
-      {source === undefined && (
-        <Select
-          label="From"
-          name="source"
-          options={sources.map(([name, at]) => [
-            name,
-            name === "log" ? "the last backup, and all of the log since" : `${name}, ${durationText(shown().now - at)} ago`,
-          ])}
-        />
+      {(answers) => (
+        <>
+          {source === undefined && (
+            <Select
+              label="From"
+              name="source"
+              options={sources.map(([name, at]) => [
+                name,
+                name === "log" ? "the last backup, and all of the log since" : `${name}, ${durationText(shown().now - at)} ago`,
+              ])}
+            />
+          )}
+          <p>
+            {replacedText(catalog, dataAtOf(answers))}
+            {volume?.inUse === true &&
+              ` ${volume.users ? "Each of its users" : "Its instance"} stops for the swap, and starts again.`}
+          </p>
+          <SeenAsLost catalog={catalog} />
+          <TypedName name={volumeName} />
+        </>
       )}
-      <p>
-        {replacedText(catalog)}
-        {volume?.inUse === true &&
-          ` ${volume.users ? "Each of its users" : "Its instance"} stops for the swap, and starts again.`}
-      </p>
-      <SeenAsLost catalog={catalog} />
-      <TypedName name={volumeName} />
     </Action>
   );
 }
@@ -143,7 +151,7 @@ export function UndoRestore({ catalog }: Pick<VolumeProps, "catalog">) {
       {...jobOf(id, () => undo.task)}
     >
       <p>
-        It gets what it held until <Time at={undo.at} exact />, and its users restart. {replacedText(catalog)}
+        It gets what it held until <Time at={undo.at} exact />, and its users restart. {replacedText(catalog, undo.at)}
       </p>
       <SeenAsLost catalog={catalog} />
       <TypedName name={volumeName} />
@@ -151,7 +159,7 @@ export function UndoRestore({ catalog }: Pick<VolumeProps, "catalog">) {
   );
 }
 
-export function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
+export function replacedText({ restorePlan }: VolumeProps["catalog"], dataAt?: number): string {
   if (restorePlan === undefined) return "All that was written since then is lost.";
   const { replaces, whyNotKept } = restorePlan;
   const fate =
@@ -159,7 +167,7 @@ export function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
       ? "It is kept as a snapshot for a day, while there is room."
       : `It is not kept as a snapshot: ${whyNotKept}.`;
   const whereabouts = restorePlan.staysOn === undefined ? fate : `It ${fateText(restorePlan)}.`;
-  return `This replaces the present data (${replaces}). ${whereabouts} ${sentenceCase(formatPlannedSecrets([restorePlan]))}`.trim();
+  return `This replaces the present data (${replaces}). ${whereabouts} ${sentenceCase(formatPlannedSecrets([restorePlan], dataAt))}`.trim();
 }
 
 function Migrate({ volume }: { readonly volume: VolumeShown }) {
