@@ -12,7 +12,7 @@ import { requireSnapshot } from "../../storage/backup/choose.ts";
 import type { Listing, Removal, Result, SubjectKind, Work } from "../../storage/backup/subject.ts";
 import { consistencyText } from "../../storage/backup/text.ts";
 import { bindVerbs } from "../../storage/backup/verbs.ts";
-import { formatWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
+import { formatApplicationWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { chooseSet } from "./choose.ts";
@@ -74,7 +74,7 @@ async function listBackups(target: Target): Promise<Listing> {
     json: sets,
     rows: sets.backups.map((set) => ({ ...set, volumeCount: set.volumes.length, holds: holdsText(set, sets) })),
     mayBeStale: !isRead,
-    below: formatWindow(sets.window, `aether app restore ${target.name}`, Date.now()),
+    below: formatApplicationWindow(sets, target.name, Date.now()),
     withoutRows: formatWindowAlone(sets.window, target.name, Date.now()),
     notes: leftOutText(sets, "backups lack") + restoringText(sets, target.name),
   };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { formatWindow, formatWindowAlone } from "./window-text.ts";
+import { formatApplicationWindow, formatWindow, formatWindowAlone } from "./window-text.ts";
 
 const hour = (hours: number): number => Date.UTC(2026, 10, 21) + hours * 3_600_000;
 
@@ -35,4 +35,12 @@ it("shows a database's window before its application has a backup", () => {
 
 it("says how long an empty window normally lasts", () => {
   expect(formatWindow([], "", hour(1))).toContain("about a minute");
+});
+
+it("explains a window that begins before an application's oldest backup", () => {
+  const window = [{ from: hour(1), until: hour(3) }];
+  const line = "the window begins before these backups, with an automatic one of the database alone";
+  expect(formatApplicationWindow({ window, backups: [{ at: hour(2) }] }, "shop", hour(3)).split("\n")[0]).toBe(line);
+  expect(formatApplicationWindow({ window, backups: [{ at: hour(0) }, { at: hour(2) }] }, "shop", hour(3))).not.toContain(line);
+  expect(formatApplicationWindow({ backups: [{ at: hour(2) }] }, "shop", hour(3))).toBe("");
 });

@@ -30,6 +30,19 @@ export function formatWindow(window: RestorableWindow | undefined, restore: stri
   return ["restorable window, in UTC:", picture, ...lines, ...legend, `to return to a second: ${restore} --at TIME`].join("\n");
 }
 
+interface Listed {
+  readonly window?: RestorableWindow;
+  readonly backups: readonly { readonly at: number }[];
+}
+
+/** Below an application's backups. A database's base backup is no backup of the whole application, so it has no row there. */
+export function formatApplicationWindow({ window, backups }: Listed, name: string, now: number): string {
+  const text = formatWindow(window, `aether app restore ${name}`, now);
+  const start = window?.[0]?.from;
+  if (start === undefined || backups.some(({ at }) => at <= start)) return text;
+  return `the window begins before these backups, with an automatic one of the database alone\n${text}`;
+}
+
 /** A gap takes at least one column, however short it is. */
 function drawGaps(gaps: RestorableWindow, start: number, end: number): string {
   const columnMs = Math.max(1, end - start) / columns;
