@@ -15,9 +15,10 @@ import { nameCell } from "@aether/core/internal/workloads/names/words";
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
     const deployments = await chosen(api, call);
+    const room = shell.outIsTerminal ? shell.columns : Infinity;
     if (call.output === "json") shell.out(`${JSON.stringify({ deployments })}\n`);
     else if (deployments.length === 0) shell.out("there are no deployments; see: aether deploy --help\n");
-    else shell.out(renderTable(columns(deployments, shell.paint), deployments, call.output === "wide", shell.columns));
+    else shell.out(renderTable(columns(deployments, shell.paint), deployments, call.output === "wide", room));
     return exit.done;
   });
 
@@ -31,13 +32,20 @@ const columns = (rows: readonly DeploymentSummary[], paint: Paint): readonly Col
   { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "APPLICATION", cell: ({ application }) => application, wide: true },
   { title: "VERSION", cell: ({ version }) => printable(version) || "-" },
-  { title: "STRATEGY", cell: ({ cause, strategy }) => (cause === "deploy" ? strategy : cause), spare: 1 },
+  { title: "STRATEGY", cell: ({ cause, strategy }) => (cause === "deploy" ? strategy : cause), spare: 2 },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
   { title: "SHARE", cell: ({ split }) => percent(split), right: true, wide: true },
-  { title: "REQUESTED", cell: ({ requestedAt }) => momentText(requestedAt), spare: 2 },
-  { title: "BY", cell: ({ by }) => by, spare: 3 },
-  { title: "REASON", cell: formatReason, long: "cut", narrowsFirst: true },
+  { title: "REQUESTED", cell: ({ requestedAt }) => momentText(requestedAt) },
+  { title: "BY", cell: ({ by }) => by, spare: 1 },
+  { title: "REASON", cell: formatReason, long: "wrap" },
 ];
 
-export const formatReason = ({ reason, returnsTo }: Pick<DeploymentSummary, "reason" | "returnsTo">): string =>
-  reason === "" && returnsTo !== undefined ? `back to release ${returnsTo}` : printable(reason);
+export function formatReason({
+  reason,
+  returnsTo,
+  changed,
+}: Pick<DeploymentSummary, "reason" | "returnsTo" | "changed">): string {
+  if (reason !== "") return printable(reason);
+  if (returnsTo !== undefined) return `back to release ${returnsTo}`;
+  return changed === undefined ? "" : `changed ${printable(changed)}`;
+}

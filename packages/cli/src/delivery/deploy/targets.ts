@@ -39,7 +39,7 @@ export async function readEachDeployment(api: Api, ids: readonly string[]): Prom
 
 /** Of one service, or of all. Oldest first. */
 export async function readDeployments(api: Api, service?: string): Promise<readonly DeploymentSummary[]> {
-  const { items } = await allItems(api, deploymentsRoute, { prefix: service && `${service}.` });
+  const { items } = await allItems(api, deploymentsRoute, { prefix: service && `${service}.`, where: { with: "changes" } });
   return items.toSorted((a, b) => a.requestedAt - b.requestedAt || a.release - b.release);
 }
 

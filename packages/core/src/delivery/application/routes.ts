@@ -12,6 +12,7 @@ import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import { consentTo } from "../../cluster/consent/commands.ts";
 import * as commands from "./commands.ts";
+import { describeChanges } from "./release-changes.ts";
 import { noService } from "./service-rules.ts";
 import { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown } from "./shapes.ts";
 import { showDeployment, showService, summarise } from "./show.ts";
@@ -130,7 +131,7 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
     ...read,
     path: "/v1/deployments",
     summary: "The deployments of all applications, or of one",
-    query: ofApplication,
+    query: { ...ofApplication, with: Schema.optionalKey(Schema.Literal("changes")) },
     success: named("Deployments", Schema.Struct({ index: Count, deployments: Schema.Array(DeploymentSummary), ...nextPage })),
     list: {
       name: "deployments",
@@ -138,7 +139,9 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
       show: (rows, id, { caller, query }, world) => {
         const service = listedService(world, caller, serviceOf(id), query);
         const deployment = rows.get(deployments, id);
-        return service && deployment && summarise(world, service, deployment);
+        if (service === undefined || deployment === undefined) return undefined;
+        const changed = query.with === "changes" ? describeChanges(world, deployment, caller) : undefined;
+        return { ...summarise(world, service, deployment), ...(changed !== undefined && { changed }) };
       },
     },
   }),

@@ -95,6 +95,8 @@ export const DeploymentSummary = named(
     cause: Cause,
     /** Of a rollback: the number of the release that it brings back, while that is known. */
     returnsTo: Schema.optionalKey(Count),
+    /** In a list with `with=changes`: the keys in which it differs from the release that it started from, for people. */
+    changed: Schema.optionalKey(Text),
     strategy: Strategy,
     state: Schema.Literals(states),
     waitsFor: maybe(Schema.Literals(waitReasons)),

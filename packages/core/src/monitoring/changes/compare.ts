@@ -24,7 +24,13 @@ import { secretVersions } from "../../workloads/secret-version/state.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { alerts, silences } from "../alert/state.ts";
-import { changedReleaseKeys, changedSpecKeys, forReaders, withoutValues, type Reader } from "./keys.ts";
+import {
+  changedReleaseKeys,
+  changedSpecKeys,
+  forReaders,
+  withoutValues,
+  type Reader,
+} from "../../delivery/release/changed-keys.ts";
 import type { ChangedThing } from "./shapes.ts";
 
 export type Difference = Omit<ChangedThing, "last">;

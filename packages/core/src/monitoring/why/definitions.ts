@@ -13,7 +13,7 @@ import type { Workload } from "../../workloads/placement/instances.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { WorkloadDeclared, WorkloadRecovered, WorkloadRemoved } from "../../workloads/workload/events.ts";
 import { WorkloadStaged, WorkloadStarted, WorkloadStopped } from "../../workloads/workload/events.ts";
-import { changedReleaseKeys, changedSpecKeys, formatKeys } from "../changes/keys.ts";
+import { changedReleaseKeys, changedSpecKeys, formatKeys } from "../../delivery/release/changed-keys.ts";
 import { change, link, restoreCommand, type Explanation, type Inquiry } from "./chain.ts";
 import { workTopic, type EventDefinition, type Logged } from "./history.ts";
 import { historyStartOf } from "../../workloads/tenant/tenant-visibility.ts";

@@ -18,7 +18,7 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadDeclared, WorkloadRunEnded } from "../../workloads/workload/events.ts";
 import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
-import { changedReleaseKeys, formatKeys } from "../changes/keys.ts";
+import { changedReleaseKeys, formatKeys } from "../../delivery/release/changed-keys.ts";
 import { because, change, link, type Explanation, type Inquiry } from "./chain.ts";
 import {
   correctBlueprint,
@@ -31,6 +31,7 @@ import {
 } from "./definitions.ts";
 import { nounOf, topicOf, type Logged } from "./history.ts";
 import { explainSecretChange, hasFirstValue, listSecretChanges, secretName } from "./needs.ts";
+import { adviseAfterSession } from "./session-advice.ts";
 import { findReach } from "./session-reach.ts";
 import { volumeName } from "./volume-rules.ts";
 
@@ -221,7 +222,7 @@ const access: Reader = (logged, inquiry) => {
     weight: reach === "nothing" ? weights.none : weights.interference,
     isIndirect: reach === "data",
     span: { from: logged.at, until: closing?.at ?? inquiry.now },
-    explanation: { ...explanation, next: `ask ${by} what was changed there` },
+    explanation: { ...explanation, next: adviseAfterSession(inquiry.world, id, logged.at) },
   };
 };
 

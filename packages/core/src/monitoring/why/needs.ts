@@ -92,7 +92,7 @@ export function listUnmetNeeds(template: Template, nodes: readonly string[], inq
   return [...new Set(listNeededServices(template))].flatMap((id) => {
     const name = isOwn(inquiry.world, inquiry.caller, id) ? fullNameOf(inquiry.world, id) : id;
     const outage = explainOutage(id, inquiry);
-    if (outage !== undefined) return because(link(outage.links[0]?.thing ?? "", `it uses ${name}`), outage);
+    if (outage !== undefined) return because(link(outage.links[0]?.thing ?? "", `it lacks ${name}, which it uses`), outage);
     const path = isKnownTo(inquiry.world, inquiry.caller, id) ? explainPath(nodes, nodesOf(inquiry, id), inquiry) : undefined;
     return path === undefined ? [] : because(link(path.links[0]?.thing ?? "", `it does not reach ${name}, which it uses`), path);
   });
@@ -111,7 +111,7 @@ export function listImpairedNeeds(template: Template, inquiry: Inquiry): readonl
       /^(?:routing|deployment|.*certificate)\//.test(thing)
     )
       return [];
-    return because(link(thing, `it uses ${fullNameOf(inquiry.world, id)}`), failure);
+    return because(link(thing, `it cannot rely on ${fullNameOf(inquiry.world, id)}`), failure);
   });
 }
 

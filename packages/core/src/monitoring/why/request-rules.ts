@@ -3,6 +3,7 @@ import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
+import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { recallVisit, type CountedRequests } from "../health/failing-services.ts";
 import { because, countsMs, link, notBefore, rootOf, unknown, type Explanation, type Inquiry } from "./chain.ts";
@@ -41,7 +42,7 @@ interface Symptom {
 
 const percentOf = (count: number, { requests }: Step): string => `${Math.round((100 * count) / requests)} %`;
 
-const showsErrors = ({ errors, requests }: Step): boolean => errors > 0 && errors >= 0.1 * requests;
+const showsErrors = ({ errors, requests }: Pick<Step, "errors" | "requests">): boolean => errors > 0 && errors >= 0.1 * requests;
 
 const symptoms: readonly Symptom[] = [
   {
@@ -108,6 +109,20 @@ export function explainRequests(
   const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
   if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
   return because(notBeforeRelease(notBefore(effect, cause), service, cause, inquiry), withOutsideRival(cause, template), gravity);
+}
+
+/** Begins with the requests that have failed since the service has lacked this need. The series has them only some steps later. */
+export function withFailedRequests(
+  service: string,
+  need: Explanation,
+  { world, now, countsOf }: Inquiry,
+): Explanation | undefined {
+  const from = Math.max((need.links[0]?.at ?? 0) - stepMs, now - rememberedMs);
+  const counted = (countsOf?.(service) ?? []).filter(({ since }) => since >= from);
+  const total = counted.reduce((sum, { traffic }) => addTraffic(sum, traffic), noTraffic);
+  if (!showsErrors(total)) return undefined;
+  const share = total.requests === 1 ? "its last request" : `${total.errors} of its last ${total.requests} requests`;
+  return because(link(`app-service/${service}`, `${fullNameOf(world, service)} has answered ${share} with an error`), need);
 }
 
 /** For a service with which nothing is wrong now, if its last errors came during an outage of another one. */

@@ -23,7 +23,7 @@ import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { Stored } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { secrets } from "../../workloads/secret/state.ts";
-import { changedReleaseKeys, formatKeys } from "../changes/keys.ts";
+import { changedReleaseKeys, formatKeys } from "../../delivery/release/changed-keys.ts";
 import { askOperator, because, change, fault, isMild, isTenant, link, restoreCommand, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { correctBlueprint, eventsOfService } from "./definitions.ts";

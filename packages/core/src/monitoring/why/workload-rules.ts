@@ -27,6 +27,7 @@ import { eventsOfWorkload, findNewestChange } from "./definitions.ts";
 import { explainInstance, instanceName, mayFail } from "./instance-rules.ts";
 import { describeOutside, explainRefusal, listFailingNeeds, listImpairedNeeds, listUnmetNeeds, nodesOf } from "./needs.ts";
 import { explainNode, fullDisk, silent } from "./node-rules.ts";
+import { withFailedRequests } from "./request-rules.ts";
 import { findCause } from "./suspects.ts";
 import { sourceRules } from "./source-rules.ts";
 import { volumeRules } from "./volume-rules.ts";
@@ -205,7 +206,8 @@ export function explainEnvironment(workload: Workload, inquiry: Inquiry): readon
   ];
   const despiteReadiness = (finding: Explanation): Explanation =>
     reword(finding, (text) => `${fullNameOf(inquiry.world, owner)} is ready, but ${text}`);
-  return [...needs.map(despiteReadiness), ...silences, ...faults.map(despiteReadiness)];
+  const lacks = needs.map((need) => withFailedRequests(owner, need, inquiry) ?? despiteReadiness(need));
+  return [...lacks, ...silences, ...faults.map(despiteReadiness)];
 }
 
 /** Why the git source that owns this object does not apply its newest commit. */

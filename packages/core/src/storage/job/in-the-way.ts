@@ -25,6 +25,7 @@ export function describeJobInTheWay(world: World, { row }: VolumeJob): string {
   const { task, dueAt } = row;
   const name = nameOfVolume(world, row.volume);
   const comesFirst = `the volume ${name} comes first`;
+  if ("forLog" in task) return `an automatic backup of ${comesFirst}, so that its database can return to any second`;
   const purpose = findBackupPurpose(row);
   if (purpose !== undefined)
     return `an automatic backup of ${comesFirst}, ${purpose} (it will be in: aether volume backup list ${name})`;
@@ -38,7 +39,6 @@ export function describeJobInTheWay(world: World, { row }: VolumeJob): string {
 }
 
 function findBackupPurpose({ task, dueAt }: VolumeJob["row"]): string | undefined {
-  if ("forLog" in task) return "so that its database can return to any second";
   if ("afterRestore" in task) return "because it was restored";
   return task.kind === "backup" && dueAt !== null ? "because its schedule is due" : undefined;
 }

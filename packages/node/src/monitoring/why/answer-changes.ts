@@ -2,7 +2,7 @@
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { compareWorlds, type Difference } from "@aether/core/internal/monitoring/changes/compare";
-import type { Reader } from "@aether/core/internal/monitoring/changes/keys";
+import type { Reader } from "@aether/core/internal/delivery/release/changed-keys";
 import type { ChangedThing, Changes } from "@aether/core/internal/monitoring/changes/shapes";
 import { makeUnfolder, nounOf } from "@aether/core/internal/monitoring/why/history";
 import { readTurns } from "@aether/store/internal/turns";

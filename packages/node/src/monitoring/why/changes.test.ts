@@ -1,7 +1,7 @@
 /** `aether diff --from`, over a real store. */
 import { join } from "node:path";
 import { compareWorlds } from "@aether/core/internal/monitoring/changes/compare";
-import { forReaders, hiddenValue } from "@aether/core/internal/monitoring/changes/keys";
+import { forReaders, hiddenValue } from "@aether/core/internal/delivery/release/changed-keys";
 import { registry } from "@aether/core/internal/registry";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { OneMember } from "@aether/store/internal/events/testing/one-member";

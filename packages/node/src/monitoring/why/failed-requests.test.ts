@@ -99,6 +99,20 @@ describe("after requests have failed while a used service was stopped", () => {
   });
 });
 
+it("begins with the requests that a stopped service has failed, before the series has them", async () => {
+  const site = await afterExec(withCache(1));
+  site.trafficOf = () => undefined;
+  await site.order("StopService", "cache");
+  expect(await site.chain("shop/web")).toMatch(/^shop\/web is ready, but it lacks shop\/cache, which it uses\nbecause /);
+  await site.visit(1, 200);
+  await site.visit(4, 500);
+  expect((await site.chain("shop")).split("\n").slice(0, 3)).toEqual([
+    "shop/web has answered 4 of its last 5 requests with an error",
+    "because it lacks shop/cache, which it uses",
+    "because shop/cache is stopped",
+  ]);
+});
+
 it("does not put errors down to an outage that began after them", async () => {
   const site = await afterExec(withCache(1));
   await site.visit(4, 500);
@@ -122,6 +136,7 @@ describe("a command in an instance", () => {
     const site = await afterExec(serviceText(1));
     await site.visit(4, 500);
     expect(await site.chain("shop")).toContain('most likely "sh" was run');
+    expect((await site.ask("shop")).next).toBe("aether logs shop/web");
   });
 
   it("does not explain them if requests have succeeded for a while since", async () => {

@@ -114,7 +114,7 @@ describe("a service", () => {
     await site.order("ScaleService", "db", { total: 0, floor: 0, cause: "" });
     await site.fail("web-r1", unready("refused"));
     expect(await site.chain("shop")).toMatch(
-      /^shop\/web answers 503: .*because it uses shop\/db\nbecause shop\/db has no instances\n.*undo: aether app scale shop\/db --instances 1$/s,
+      /^shop\/web answers 503: .*because it lacks shop\/db.*\nbecause shop\/db has no instances\n.*undo: aether app scale shop\/db --instances 1$/s,
     );
     expect((await site.ask("shop")).others).toEqual([]);
   });

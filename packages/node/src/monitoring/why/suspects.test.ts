@@ -244,7 +244,9 @@ it("takes SERVICE.localhost for a host, and puts a dead database before one dead
   site.reportAgent("a2", { version: "0.9.0", level: 9 });
   site.must("OpenEntrance", "a2", { settings: defaultSettings });
   await site.contact("a2", "lost");
-  expect(await site.chain("web.localhost")).toMatch(/^shop\/web is ready, but it uses shop\/db\n.*node a2 is lost/s);
+  expect(await site.chain("web.localhost")).toMatch(
+    /^shop\/web is ready, but it lacks shop\/db, which it uses\n.*node a2 is lost/s,
+  );
 });
 
 describe("an alert", () => {

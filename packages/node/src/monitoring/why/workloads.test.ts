@@ -294,11 +294,11 @@ describe("a service that is used", () => {
     await site.pass(120_000);
     await site.order("StopWorkload", "db");
     expect(await site.chain("web")).toBe(
-      "web is ready, but it uses db\nbecause db is stopped\nby ops\nundo: aether workload start db",
+      "web is ready, but it lacks db, which it uses\nbecause db is stopped\nby ops\nundo: aether workload start db",
     );
     await site.fail("web", unready("refused"));
     expect(await site.chain("web")).toMatch(
-      /is not ready: its readiness check failed: refused\nbecause it uses db\nbecause db is stopped/,
+      /is not ready: its readiness check failed: refused\nbecause it lacks db, which it uses\nbecause db is stopped/,
     );
   });
 
@@ -321,7 +321,9 @@ describe("a service that is used", () => {
     await site.pass(120_000);
     await site.fail("db", unready("refused"));
     await site.fail("web", unready("refused"));
-    expect(await site.chain("web")).toMatch(/because it uses db\nbecause db is down.*\nbecause db\.0 .*\n\(unknown\)$/);
+    expect(await site.chain("web")).toMatch(
+      /because it lacks db, which it uses\nbecause db is down.*\nbecause db\.0 .*\n\(unknown\)$/,
+    );
   });
 });
 

@@ -1,4 +1,5 @@
 /** Recognised databases: the real rules and controllers, with nodes that report what the test says. */
+import { adviseAfterSession } from "@aether/core/internal/monitoring/why/session-advice";
 import { registry } from "@aether/core/internal/registry";
 import { VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
@@ -257,12 +258,23 @@ describe("a base backup", () => {
     expect(cluster.openJobs[0]?.row).toMatchObject({ task: { forLog: true }, cancelling: true });
   });
 
-  it("tells whoever waits for it what it is for, and where it is listed", async () => {
+  it("tells whoever waits for it what it is for", async () => {
     const cluster = await Cluster.open();
     await cluster.needBase("new");
     expect(showJob(cluster.world, await cluster.request(id, { kind: "backup" })).waiting).toBe(
-      "an automatic backup of the volume shop/shop.0.data comes first, so that its database can return to any second " +
-        "(it will be in: aether volume backup list shop/shop.0.data)",
+      "an automatic backup of the volume shop/shop.0.data comes first, so that its database can return to any second",
+    );
+  });
+
+  it("lets why offer a restore to the second before a later session", async () => {
+    const cluster = await Cluster.open();
+    const at = Date.UTC(2030, 0, 1, 12, 0, 5, 300);
+    expect(adviseAfterSession(cluster.world, "shop", at)).toBe("aether logs shop/shop");
+    await cluster.needBase("new");
+    await cluster.finishBase();
+    expect(adviseAfterSession(cluster.world, "shop", 1_000)).toBe("aether logs shop/shop");
+    expect(adviseAfterSession(cluster.world, "shop", at)).toBe(
+      "aether logs shop/shop; if data was damaged: aether app restore shop --at '2030-01-01 12:00:04 UTC' --dry-run",
     );
   });
 

@@ -1,6 +1,6 @@
 /** The keys in which two definitions differ, as their file has them. Values that may hold a password are left out. */
-import type { Content } from "../../delivery/release/release.ts";
-import { routeText } from "../../delivery/routing/plan.ts";
+import type { Content } from "./release.ts";
+import { routeText } from "../routing/plan.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { mapPrivateFields, mayReadValues } from "../../kernel/private-fields.ts";
 import { changedTableKeys, withNamedEntries, type ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
