@@ -42,7 +42,12 @@ export function assessLoss(aftermath: Aftermath, subjects: readonly Subject[], d
   const dataLosses = Map.groupBy(listDataLosses(aftermath, now), ({ application }) => application);
   const outcomes = [...new Set([...impacts.keys(), ...dataLosses.keys()])]
     .toSorted(byText)
-    .map((application) => buildOutcome(application, impacts.get(application)?.[0], dataLosses.get(application)?.[0]))
+    .map((application) => {
+      const losses = dataLosses.get(application) ?? [];
+      const ofStopped = losses.flatMap(({ wait }) => wait ?? []);
+      const [worst] = [...(impacts.get(application) ?? []), ...ofStopped].toSorted(longestDowntimeFirst);
+      return buildOutcome(application, worst, losses[0]);
+    })
     .toSorted(worstOutcomeFirst);
   const notes = [...describeRowsAtRisk(aftermath, now), ...entrances.notes];
   return { nodes: aftermath.nodes, keepsQuorum: aftermath.keepsQuorum, outcomes, notes };

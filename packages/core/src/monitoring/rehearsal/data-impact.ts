@@ -6,6 +6,7 @@ import { showCatalog } from "../../storage/backup/show.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
 import { isAwaited } from "../../storage/drbd/order.ts";
 import { peersOf } from "../../storage/drbd/state.ts";
+import { volumeFailsOver } from "../../storage/failover/automatic.ts";
 import { isResponding, usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { olderFilesText, planRecovery } from "../../storage/recovery/plan.ts";
 import { showVolume } from "../../storage/volume/show.ts";
@@ -14,13 +15,15 @@ import { isReady } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { applicationOfSpec, isLeftByRemoval, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { findOwningService } from "../../workloads/workload/owned.ts";
+import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import type { Aftermath } from "./aftermath.ts";
 import { adviseFailover, moreMembers } from "./instance-impact.ts";
 import { returns, waits, type Impact } from "./subjects.ts";
 import { isSetInSync, wantsStandby } from "../../storage/failover/with-standby.ts";
 import { mustWait, silenceMs } from "../../storage/standby/order.ts";
 import { standbyOf } from "../../storage/standby/state.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export interface DataLoss {
@@ -30,6 +33,8 @@ export interface DataLoss {
   readonly cause: string;
   readonly improvement: string;
   readonly isReplayed?: true;
+  /** Set for a stopped user of the volume, which has no instance whose loss would show the wait. */
+  readonly wait?: Impact | undefined;
 }
 
 /** The largest loss first. */
@@ -37,7 +42,10 @@ export function listDataLosses(aftermath: Aftermath, now: number): readonly Data
   const losses = aftermath.nodes
     .flatMap((node) => listKeptVolumes(aftermath.silent, node))
     .filter(({ id, row }) => row.used && !isLeftByRemoval(aftermath.before, id))
-    .flatMap((volume) => findDataLoss(aftermath, volume, now) ?? [])
+    .flatMap((volume) => {
+      const loss = findDataLoss(aftermath, volume, now);
+      return loss === undefined ? [] : { ...loss, wait: findWaitOfStopped(aftermath, volume, loss.application) };
+    })
     .toSorted((one, other) => (one.since ?? 0) - (other.since ?? 0));
   return losses.map((loss) => {
     const database = losses.find(({ application, isReplayed }) => application === loss.application && isReplayed === true);
@@ -92,6 +100,21 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
       return { application, since: null, cause: `volume ${name} has no current copy elsewhere, and no backup`, improvement };
     }
   }
+}
+
+/** A stop does not spare the person who must bring the data back. Only a replica that may take over does. */
+function findWaitOfStopped(
+  { before, silent, keepsQuorum }: Aftermath,
+  { id, row }: Volume,
+  application: string,
+): Impact | undefined {
+  const workload = before.get(workloads, workloadOfVolume(before, id));
+  if (workload === undefined || workload.row.spec.type === "job") return undefined;
+  if (workload.row.spec.replicas > 0 && wantsInstances(workload.row)) return undefined;
+  const hasCopy = row.replica?.copy != null && isResponding(silent, row.replica.node);
+  if (keepsQuorum && hasCopy && volumeFailsOver(before, id)) return undefined;
+  const name = fullNameOf(before, findOwningService(before, workload)?.id ?? workload.id);
+  return waits(`${name} needs its data on ${row.node} to start again`, adviseFailover(application));
 }
 
 /** The age of the last backup holds only for this moment. Just before a scheduled backup, a loss costs the whole time since the previous one. */

@@ -1,5 +1,6 @@
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { VolumeBackedUp, VolumeScheduleAdvanced } from "@aether/core/internal/storage/backup/events";
+import { volumes } from "@aether/core/internal/storage/volume/state";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
@@ -9,6 +10,7 @@ import { servingSite } from "../../delivery/deployments/testing/site.ts";
 import { Rack } from "../../fencing/fence/testing/rack.ts";
 import { planRebalance } from "../../workloads/scheduler/rebalance.ts";
 import { Market, memory } from "../../workloads/scheduler/testing/market.ts";
+import { serving, withDatabase } from "../alerts/testing/watched-site.ts";
 import { rehearseOn } from "./testing/rehearse-on.ts";
 
 /** By application. */
@@ -106,6 +108,20 @@ describe("a rehearsal", () => {
     expect(await without(rack, "n1")).toMatchObject({ db: saying("waits", "stops without a quorum") });
     await rack.order("SetFenceLevels", "a1", { levels: [] });
     expect(await without(rack, "a1")).toMatchObject({ db: saying("waits", "no fence level") });
+  });
+
+  it.each([
+    ["StopService", {}],
+    ["ScaleService", { total: 0, floor: 0, cause: "a test" }],
+  ])("still waits for a person to bring data back after %s", async (type, fields) => {
+    const site = await serving(withDatabase);
+    const home = site.world.get(volumes, "db.0.data")?.row.node ?? "";
+    expect(await without(site, home)).toMatchObject({ shop: { availability: "waits" } });
+    await site.order(type, "db", fields);
+    await site.pass(30_000);
+    expect(await without(site, home)).toMatchObject({
+      shop: { availability: "waits", cause: expect.stringContaining(`shop/db needs its data on ${home}`) },
+    });
   });
 
   it("follows uses from a lost volume to all that needs it", async () => {
