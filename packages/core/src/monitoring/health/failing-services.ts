@@ -2,7 +2,7 @@
  * Adds to a verdict the services that do not serve and have no alert. An alert waits for its rule's time, and leaves out a single client who
  * repeats one path, because anybody could page the operator in that way. `aether health` pages nobody, so it warns of both at once.
  */
-import type { Outage } from "../../delivery/application/outage.ts";
+import { toOutage, type Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
 import {
   decideServing,
@@ -16,7 +16,6 @@ import {
 } from "../../delivery/application/serving.ts";
 import { endsUpStopped, isPreview, services } from "../../delivery/application/state.ts";
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
-import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
 import { alertId, subjectOf } from "../../kernel/alert-id.ts";
@@ -33,15 +32,10 @@ import { isUnready } from "../../workloads/placement/state.ts";
 import { alertRuleTable } from "../alert-rule/rules.ts";
 import { alerts, isCovered, silencePatterns } from "../alert/state.ts";
 import { maySeeThing } from "../finding/visibility.ts";
+import { findFailuresSince, sumCounts, type CountedRequests } from "./failed-requests.ts";
 import { hasFault, isInterrupted, listActive } from "./interruptions.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { buildReason, withStatus } from "./wording.ts";
-
-/** What the entrances have counted of a service from `since` until they were next read. */
-export interface CountedRequests {
-  readonly since: number;
-  readonly traffic: Traffic;
-}
 
 /** What this member has counted at the entrances, which is in no row. */
 export interface RecentTraffic {
@@ -152,11 +146,26 @@ function describeDown(world: World, { id, outlook, why }: Outage): string {
 }
 
 function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {
-  const visit = recallErrors(world, id, traffic, reader);
+  const visit = recallErrorsSinceStop(world, id, traffic, reader) ?? recallFailingVisit(world, id, traffic, reader);
   if (visit === undefined || isLeftToAlerts(world, routeFailing, id) || areErrorsExplained(world, id, traffic.now))
     return undefined;
-  const outage = findFailingRequests(world, id, visit);
-  return outage && { ...outage, why: `${outage.name} ${describeErrors(visit.visitors)}` };
+  const why = `${fullNameOf(world, id)} ${describeErrors(visit.visitors)}`;
+  return toOutage(world, id, { rule: routeFailing, why, outlook: "failing" });
+}
+
+function recallFailingVisit(world: World, id: string, traffic: RecentTraffic, reader: Identity): Visit | undefined {
+  const visit = recallErrors(world, id, traffic, reader);
+  return findFailingRequests(world, id, visit) && visit;
+}
+
+/** While a service that it needs is stopped, the errors are not those of an outage that has ended, so no change excuses them. */
+function recallErrorsSinceStop(world: World, id: string, traffic: RecentTraffic, reader: Identity): Visit | undefined {
+  const recent = listRecent(id, traffic);
+  if (recent.length === 0) return undefined;
+  const stopped = [...listNeeded(world, id)].filter((needed) => isStoppedService(world, needed));
+  const stopTimes = stopped.flatMap((needed) => world.get(services, needed)?.at ?? []);
+  const visitors = stopTimes.length === 0 ? undefined : findFailuresSince(recent, Math.min(...stopTimes));
+  return visitors && toVisit(visitors, reader);
 }
 
 /** Only the operator's own word or act excuses failed requests. Another outage does not, and neither does a stop of another service. */
@@ -182,22 +191,23 @@ export function recallVisit(
 }
 
 /** Also while something that the service needs is down or stopped. */
-function recallErrors(
-  world: World,
-  id: string,
-  { now, countsOf }: Omit<RecentTraffic, "version">,
-  reader: Identity,
-): Visit | undefined {
-  const recent = countsOf(id).filter(({ since }) => now - since <= rememberedMs);
+function recallErrors(world: World, id: string, traffic: Omit<RecentTraffic, "version">, reader: Identity): Visit | undefined {
+  const recent = listRecent(id, traffic);
   if (recent.length === 0) return undefined;
-  const sumFrom = (start: number): Traffic =>
-    recent.filter(({ since }) => since >= start).reduce((sum, count) => addTraffic(sum, count.traffic), noTraffic);
   const changedAt = findLastChange(world, id);
-  const sinceChange = sumFrom(changedAt);
-  // The first errors after a change are excused only by a request that has succeeded.
-  const visitors = sinceChange.errors === sinceChange.requests ? sinceChange : sumFrom(changedAt + settleMs);
-  return visitors.errors < errorsMin ? undefined : visitFor(reader, { visitors, frontPages: [] });
+  const sinceChange = recent.filter(({ since }) => since >= changedAt);
+  const settled = sinceChange.filter(({ since }) => since >= changedAt + settleMs);
+  // The first errors after a change are excused only by a request that has succeeded with them or after them.
+  const lastSuccess = sinceChange.findIndex((count) => count.traffic.errors < count.traffic.requests);
+  const unexcused = lastSuccess < 0 ? sinceChange : sinceChange.slice(0, lastSuccess);
+  return toVisit(sumCounts(unexcused.length > settled.length ? unexcused : settled), reader);
 }
+
+const listRecent = (id: string, { now, countsOf }: Omit<RecentTraffic, "version">): readonly CountedRequests[] =>
+  countsOf(id).filter(({ since }) => now - since <= rememberedMs);
+
+const toVisit = (visitors: Traffic, reader: Identity): Visit | undefined =>
+  visitors.errors < errorsMin ? undefined : visitFor(reader, { visitors, frontPages: [] });
 
 /** The client may be the only visitor or a scanner, which only a person can tell apart. */
 function describeErrors(visitors: Traffic): string {

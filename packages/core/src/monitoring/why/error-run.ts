@@ -4,7 +4,7 @@
  * - they began while a service that it may need was down, and were counted before that service was back;
  * - or a request has succeeded after them, and all requests have failed since.
  */
-import type { CountedRequests } from "../health/failing-services.ts";
+import type { CountedRequests } from "../health/failed-requests.ts";
 import type { EndedOutage } from "./ended-outages.ts";
 
 /** Errors that are dated `at`, and have come at some time between `from` and `until`. */

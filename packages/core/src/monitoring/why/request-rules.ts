@@ -3,9 +3,9 @@ import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
-import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { recallVisit, type CountedRequests } from "../health/failing-services.ts";
+import { findFailuresSince, showsErrors, type CountedRequests } from "../health/failed-requests.ts";
+import { recallVisit } from "../health/failing-services.ts";
 import { because, countsMs, link, notBefore, rootOf, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { spanOfRelease } from "./definitions.ts";
 import { listEndedOutages } from "./ended-outages.ts";
@@ -41,8 +41,6 @@ interface Symptom {
 }
 
 const percentOf = (count: number, { requests }: Step): string => `${Math.round((100 * count) / requests)} %`;
-
-const showsErrors = ({ errors, requests }: Pick<Step, "errors" | "requests">): boolean => errors > 0 && errors >= 0.1 * requests;
 
 const symptoms: readonly Symptom[] = [
   {
@@ -117,10 +115,9 @@ export function withFailedRequests(
   need: Explanation,
   { world, now, countsOf }: Inquiry,
 ): Explanation | undefined {
-  const from = Math.max((need.links[0]?.at ?? 0) - stepMs, now - rememberedMs);
-  const counted = (countsOf?.(service) ?? []).filter(({ since }) => since >= from);
-  const total = counted.reduce((sum, { traffic }) => addTraffic(sum, traffic), noTraffic);
-  if (!showsErrors(total)) return undefined;
+  const counts = (countsOf?.(service) ?? []).filter(({ since }) => now - since <= rememberedMs);
+  const total = findFailuresSince(counts, need.links[0]?.at ?? 0);
+  if (total === undefined) return undefined;
   const share = total.requests === 1 ? "its last request" : `${total.errors} of its last ${total.requests} requests`;
   return because(link(`app-service/${service}`, `${fullNameOf(world, service)} has answered ${share} with an error`), need);
 }

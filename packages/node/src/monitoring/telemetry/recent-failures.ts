@@ -1,6 +1,6 @@
 /** The newest requests of one service, from its first error until it has recovered. It takes readings at any time, also between rounds. */
 import { addTraffic, noTraffic, TrafficMeter, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
-import type { CountedRequests } from "@aether/core/internal/monitoring/health/failing-services";
+import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
 
 /** Older counts are dropped beyond this. So a busy service is judged by its last moments, and a few errors in a row do not decide. */
 const enoughRequests = 50;

@@ -12,7 +12,7 @@ import {
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-series";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { CountedRequests } from "@aether/core/internal/monitoring/health/failing-services";
+import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
 import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { TrafficRound } from "@aether/core/internal/monitoring/alert-evaluation/traffic-evaluator";

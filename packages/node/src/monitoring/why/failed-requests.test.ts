@@ -1,6 +1,9 @@
 /** `aether why` for failed requests: which of them belong to the present failure, and when a command in an instance explains them. */
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import type { CountedRequests } from "@aether/core/internal/monitoring/health/failing-services";
+import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
+import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
+import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { operator } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { WhySite } from "./testing/why-site.ts";
@@ -111,6 +114,55 @@ it("begins with the requests that a stopped service has failed, before the serie
     "because it lacks shop/cache, which it uses",
     "because shop/cache is stopped",
   ]);
+});
+
+describe("in the first seconds after a change of the routes, health and why", () => {
+  async function rerouted(): Promise<VisitedSite> {
+    const site = await afterExec(withCache(1));
+    await site.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
+    await site.order("SetRoutingMaintenance", "web", { maintenance: null });
+    return site;
+  }
+
+  function askHealth({ world, clock, countsOf }: VisitedSite): string {
+    const { reasons } = withFailingServices(
+      world,
+      evaluateHealth(world, 1),
+      { now: clock.now(), version: 0, countsOf },
+      operator,
+    );
+    return reasons.map(({ summary }) => summary).join("\n");
+  }
+
+  it("both name failures that follow a success", async () => {
+    const site = await rerouted();
+    await site.visit(2, 200);
+    await site.visit(4, 500);
+    expect(askHealth(site)).toContain("shop/web has failed 4 of its last 4 requests");
+    expect(await site.chain("shop")).toMatch(/^shop\/web .* with an error/);
+  });
+
+  it.each([
+    [6, 0],
+    [20, 0],
+    [6, 3_000],
+  ])("both name 4 failures of %i requests around a stop, counted from %i ms earlier", async (requests, earlierMs) => {
+    const site = await rerouted();
+    const counts = [{ since: site.clock.now() - earlierMs, traffic: { ...noTraffic, requests, errors: 4 } }];
+    site.countsOf = (service) => (service === "web" ? counts : []);
+    await site.pass(1_000);
+    await site.order("StopService", "cache");
+    await site.pass(5_000);
+    expect(askHealth(site)).toContain(`shop/cache is stopped, and shop/web has failed 4 of its last ${requests} requests`);
+    expect(await site.chain("shop")).toMatch(/^shop\/web .* with an error/);
+  });
+
+  it("excuse failures that a success has followed", async () => {
+    const site = await rerouted();
+    await site.visit(4, 500);
+    await site.visit(1, 200);
+    expect(askHealth(site)).not.toContain("has failed");
+  });
 });
 
 it("does not put errors down to an outage that began after them", async () => {
