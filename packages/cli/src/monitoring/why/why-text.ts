@@ -24,9 +24,7 @@ export function formatWhy(why: Why, paint: Paint): readonly string[] {
   return [
     ...chain.map((link) => line(link.relation === "symptom" ? "" : `  ${link.relation} `, link)),
     ...(cause === "unknown" ? [`  the cause is unknown: the log shows no change that explains it${unread}`] : []),
-    ...(certainty === "likely"
-      ? ["  the cause is likely, not proven: nothing else that came before the failure fits as well"]
-      : []),
+    ...(certainty === "likely" ? ["  the cause is likely, not proven"] : []),
     ...formatLastLines(why.lastLines ?? undefined),
     ...section(cause === "none" ? "in the last hour:" : "at about the same time, but not shown to be the cause:", coincidences),
     ...section("also:", others),

@@ -110,6 +110,12 @@ export const likely = (explanation: Explanation): Explanation => ({
   isLikely: true,
 });
 
+/** Keeps the note that it has already. */
+export const withNote = (explanation: Explanation, note: string): Explanation => ({
+  ...explanation,
+  note: explanation.note === undefined ? note : `${explanation.note}; ${note}`,
+});
+
 /** The change or fault at the end of a chain. */
 export const rootOf = ({ links }: Pick<Explanation, "links">): Link | undefined =>
   links.findLast(({ relation }) => relation !== "by");

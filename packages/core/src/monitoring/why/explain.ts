@@ -20,7 +20,7 @@ import type { FindingShown } from "../finding/shapes.ts";
 import { nodesOfAlert } from "../alert/of-node.ts";
 import { alerts, firingAlerts } from "../alert/state.ts";
 import { explainCommit, explainFinding, limitsOf, listFindingsOf } from "./alert-rules.ts";
-import { allOf, isMild, isTenant, link, type Explanation, type Inquiry } from "./chain.ts";
+import { allOf, isMild, isTenant, link, withNote, type Explanation, type Inquiry } from "./chain.ts";
 import { listCoincidences } from "./coincidences.ts";
 import { findDependencies } from "./dependencies.ts";
 import { explainInstance } from "./instance-rules.ts";
@@ -130,7 +130,8 @@ function chooseNote(first: Explanation | undefined, things: readonly string[], i
   const [ended] = things
     .flatMap((thing) => /^(?:app-service|routing)\/(.*)/.exec(thing)?.[1] ?? [])
     .flatMap((service) => describeEndedErrors(service, inquiry) ?? []);
-  return first === undefined ? (ended ?? describeLastChange(things, inquiry)) : (first.note ?? ended);
+  if (first === undefined) return ended ?? describeLastChange(things, inquiry);
+  return ended === undefined ? first.note : withNote(first, ended).note;
 }
 
 /** A program can give wrong answers with every check passing, and whoever asks may have seen one. The suspicion is too weak for an undo. */

@@ -23,6 +23,7 @@ import {
   link,
   restoreCommand,
   rootOf,
+  withNote,
   type Explanation,
   type Inquiry,
 } from "./chain.ts";
@@ -194,10 +195,10 @@ export function describeOutside(template: Template): string {
 export function withOutsideRival(cause: Explanation, template: Template): Explanation {
   const variables = listOutsideAddresses(template).map(({ variable }) => variable);
   if (cause.isLikely !== true || cause.cause !== "change" || variables.length === 0) return cause;
-  return {
-    ...cause,
-    note: `first check the outside service in ${variables.slice(0, 3).join(" or ")}: the cluster would not see it fail`,
-  };
+  return withNote(
+    cause,
+    `first check the outside service in ${variables.slice(0, 3).join(" or ")}: the cluster would not see it fail`,
+  );
 }
 
 /** A connection of this service or workload that the private network has refused. */

@@ -3,6 +3,7 @@ import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
+import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { findFailuresSince, showsErrors, type CountedRequests } from "../health/failed-requests.ts";
 import { recallVisit } from "../health/failing-services.ts";
@@ -33,6 +34,8 @@ interface Step {
   readonly medianMs: number | null;
 }
 
+type Totals = Pick<Step, "errors" | "requests">;
+
 interface Symptom {
   readonly shows: (step: Step, fastestMs: number) => boolean;
   readonly text: (step: Step) => string;
@@ -40,12 +43,12 @@ interface Symptom {
   readonly mustBeNew: boolean;
 }
 
-const percentOf = (count: number, { requests }: Step): string => `${Math.round((100 * count) / requests)} %`;
+const percentOf = (count: number, { requests }: Totals): string => `${Math.round((100 * count) / requests)} %`;
 
 const symptoms: readonly Symptom[] = [
   {
     shows: showsErrors,
-    text: (step) => `answers ${percentOf(step.errors, step)} of its requests with an error`,
+    text: (step) => describeShare(step),
     mustBeNew: false,
   },
   {
@@ -73,6 +76,8 @@ const settleMs = 5_000;
 interface Reading {
   readonly symptom: Symptom;
   readonly newest: Step;
+  /** What the requests of the run show. */
+  readonly text: string;
   readonly run: ErrorRun;
   readonly workedUntil: number;
   readonly servedAt: number;
@@ -88,7 +93,7 @@ export function explainRequests(
 ): Explanation | undefined {
   const reading = readRequests(service, side, inquiry);
   if (reading === undefined) return undefined;
-  const { symptom, newest, run, workedUntil, servedAt, isFresh } = reading;
+  const { symptom, newest, text, run, workedUntil, servedAt, isFresh } = reading;
   const { template } = side.release.spec;
   const nodes = nodesOf(inquiry, service);
   const unmetNeeds = listUnmetNeeds(template, nodes, inquiry);
@@ -97,7 +102,7 @@ export function explainRequests(
   const { at } = run.state === "lasting" ? run : newest;
   const onset = { at: at + stepMs, workedUntil, servedAt };
   const name = fullNameOf(inquiry.world, service);
-  const effect = link(`app-service/${service}`, `${name} ${symptom.text(newest)}${isFresh ? "" : ", as of its last visitor"}`, {
+  const effect = link(`app-service/${service}`, `${name} ${text}${isFresh ? "" : ", as of its last visitor"}`, {
     at,
   });
   const evidence = [...listFailingNeeds(template, nodes, onset, inquiry), ...around.map(circumstantial)];
@@ -118,8 +123,23 @@ export function withFailedRequests(
   const counts = (countsOf?.(service) ?? []).filter(({ since }) => now - since <= rememberedMs);
   const total = findFailuresSince(counts, need.links[0]?.at ?? 0);
   if (total === undefined) return undefined;
-  const share = total.requests === 1 ? "its last request" : `${total.errors} of its last ${total.requests} requests`;
-  return because(link(`app-service/${service}`, `${fullNameOf(world, service)} has answered ${share} with an error`), need);
+  return because(link(`app-service/${service}`, `${fullNameOf(world, service)} ${describeCounts(total)}`), need);
+}
+
+const sumFrom = (from: number, counts: readonly CountedRequests[]) =>
+  counts.filter(({ since }) => since >= from).reduce((sum, { traffic }) => addTraffic(sum, traffic), noTraffic);
+
+const describeCounts = ({ errors, requests }: Totals): string =>
+  `has answered ${requests === 1 ? "its last request" : `${errors} of its last ${requests} requests`} with an error`;
+
+const describeShare = (totals: Totals): string => `answers ${percentOf(totals.errors, totals)} of its requests with an error`;
+
+/** The errors since `from`. A count may include good requests from before the first error, so a share of it could be too low. */
+function describeErrors(from: number, counts: readonly CountedRequests[], steps: readonly Step[]): string | undefined {
+  const counted = sumFrom(from, counts);
+  if (counted.errors > 0) return counted.errors < counted.requests ? describeCounts(counted) : describeShare(counted);
+  const sum = (column: keyof Totals): number => steps.reduce((total, step) => total + (step.at >= from ? step[column] : 0), 0);
+  return sum("errors") > 0 ? describeShare({ errors: sum("errors"), requests: sum("requests") }) : undefined;
 }
 
 /** For a service with which nothing is wrong now, if its last errors came during an outage of another one. */
@@ -152,7 +172,7 @@ function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | 
 
   const workedUntil = series[lastGood]?.at ?? 0;
   const isFresh = steps.some(({ at }) => now - at <= freshMs);
-  const reading = { symptom, newest, workedUntil, servedAt: workedUntil - stepMs, isFresh };
+  const reading = { symptom, newest, text: symptom.text(newest), workedUntil, servedAt: workedUntil - stepMs, isFresh };
   const failing = series.slice(lastGood + 1);
   if (symptom.shows !== showsErrors) return { ...reading, run: { state: "lasting", at: (failing[0] ?? newest).at } };
 
@@ -169,7 +189,14 @@ function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | 
     settleMs: recalled === undefined ? settleMs : 0,
     lastSuccessAt,
   });
-  return { ...reading, run, servedAt: Math.max(reading.servedAt, lastSuccessAt ?? 0) };
+  const from = run.state === "lasting" ? run.at : newest.at;
+  const lastGoodCount = counts.find(({ since, traffic }) => since < from && traffic.requests > 0 && traffic.errors === 0);
+  return {
+    ...reading,
+    run,
+    text: describeErrors(from, counts, series) ?? reading.text,
+    servedAt: Math.max(reading.servedAt, lastSuccessAt ?? 0, lastGoodCount?.since ?? 0),
+  };
 }
 
 /** The errors of the service's own release cannot have begun before that release had visitors. */

@@ -9,13 +9,16 @@
  * 4. A session in an instance that is gone is a suspect only if nothing else is. One after which requests have succeeded counts less.
  * 5. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
  *    names it and there is no other suspect. Otherwise it is *likely*.
+ * 6. Two rules come before all scores. A change after which a request has succeeded is no suspect beside a later change. And the subject's
+ *    release that has not answered well yet, after one that did, ranks above every earlier change.
+ * 7. A close runner-up is named, and the answer then has no undo that replaces data.
  */
 import { deployments } from "../../delivery/deployment/state.ts";
 import { deploymentId } from "../../delivery/release/release.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
-import { likely, reword, rootOf, type Explanation, type Inquiry } from "./chain.ts";
+import { likely, reword, rootOf, withNote, type Explanation, type Inquiry } from "./chain.ts";
 import type { Evidence, Onset } from "./evidence.ts";
 import { isHappening, readHappening, type Happening } from "./happenings.ts";
 import { topicOfThing, type Logged } from "./history.ts";
@@ -31,6 +34,12 @@ interface Suspect {
   readonly isIndirect?: boolean | undefined;
   /** The subject has worked after it had its whole effect. */
   readonly hasWorkedSince?: boolean;
+  /** A request has succeeded after it had its whole effect. A running process alone may not have met the change yet. */
+  readonly hasServedSince?: boolean;
+  /** A release of the subject, before which requests succeeded, and after which none did. */
+  readonly isFailingRelease?: boolean;
+  /** The stop or start of one instance, which is also a step of replacing its data. */
+  readonly isInstanceOrder?: boolean;
 }
 
 const indexOf = ({ explanation }: Suspect): number => explanation.links[0]?.index ?? 0;
@@ -64,7 +73,11 @@ export function findCause(
   const isGiven = ({ explanation }: Suspect): boolean =>
     given.some((each) => isSame(rootOf(each.explanation), rootOf(explanation)));
   const found = listSuspects(things, onset, inquiry).filter((suspect) => !isGiven(suspect));
-  const [best, ...others] = [...given, ...found].toSorted((a, b) => b.score - a.score || indexOf(b) - indexOf(a));
+  const releaseIndex = Math.max(0, ...found.filter(({ isFailingRelease }) => isFailingRelease === true).map(indexOf));
+  const isOutranked = (suspect: Suspect): boolean => found.includes(suspect) && indexOf(suspect) < releaseIndex;
+  const [best, ...others] = [...given, ...found].toSorted(
+    (a, b) => Number(isOutranked(a)) - Number(isOutranked(b)) || b.score - a.score || indexOf(b) - indexOf(a),
+  );
   if (best === undefined) return undefined;
   const rivals = others.filter(
     ({ score, explanation }) => score >= closeShare * best.score && !isSame(rootOf(explanation), rootOf(best.explanation)),
@@ -72,7 +85,18 @@ export function findCause(
   // A program may print a harmless variable at each start, so being named proves a variable only if nothing else is suspect.
   const isUncontested = best.strength === "direct" ? best.isNamed && others.length === 0 : rivals.length === 0;
   const explanation = { ...best.explanation, rivals: rivals.slice(0, 2).flatMap((rival) => rootOf(rival.explanation) ?? []) };
-  return best.strength !== "circumstantial" && isUncontested ? explanation : likely(explanation);
+  return best.strength !== "circumstantial" && isUncontested ? explanation : likely(withRunnerUp(explanation, rivals));
+}
+
+/** Rule 7 above. */
+function withRunnerUp(explanation: Explanation, rivals: readonly Suspect[]): Explanation {
+  const [runnerUp] = rivals.flatMap((rival) => (rival.isInstanceOrder === true ? [] : (rootOf(rival.explanation) ?? [])));
+  if (runnerUp === undefined) return explanation;
+  const replacesData = explanation.undo?.startsWith("aether volume restore ") === true;
+  return {
+    ...withNote(explanation, `this may be the cause instead: ${runnerUp.text}`),
+    undo: replacesData ? undefined : explanation.undo,
+  };
 }
 
 const isSame = (one?: Link, other?: Link): boolean => one?.index === other?.index && one?.thing === other?.thing;
@@ -97,10 +121,13 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
     return newest.flatMap((logged) => {
       const happening = readHappening(logged, inquiry);
       const suspect = happening && weigh(happening, logged, tie, onset);
-      return suspect === undefined || suspect.score < scoreMin ? [] : suspect;
+      return suspect === undefined || suspect.score === 0 ? [] : suspect;
     });
   });
-  return withoutIndirect(rankLooks(suspects, dependencies, inquiry));
+  const lastIndex = Math.max(...suspects.map(indexOf));
+  const isSuperseded = (suspect: Suspect): boolean => suspect.hasServedSince === true && indexOf(suspect) < lastIndex;
+  const remaining = suspects.filter((suspect) => !isSuperseded(suspect) && suspect.score >= scoreMin);
+  return withoutIndirect(rankLooks(remaining, dependencies, inquiry));
 }
 
 function withoutIndirect(suspects: readonly Suspect[]): readonly Suspect[] {
@@ -135,12 +162,16 @@ function findRestoreAfter(index: number, dependencies: Dependencies, inquiry: In
     .find((happening) => happening?.kind === "restore");
 }
 
-/** Whether the subject has shown that it works with a change of its own. Its own start only brings to light what was wrong before. */
+/** Whether the subject has shown that it works with a change of its own. */
 function isCleared({ keys, span }: Happening, { event, at, index }: Logged, onset: Onset): boolean {
-  if (event.type === "PlacementMade" || event.type === "WorkloadRestarted" || event.type === "ServiceOrderBegun") return true;
+  // Its own start only brings to light what was wrong before, unless it is what parts the good requests from the failed ones.
+  if (event.type === "ServiceOrderBegun") return !hasServedOnlyBefore(at, onset);
+  if (event.type === "PlacementMade" || event.type === "WorkloadRestarted") return true;
   if (onset.recurs === true || keys?.some(({ key }) => limitKeys.test(key)) === true) return false;
   return index < (onset.steadyStart ?? 0) || (keys !== undefined && onset.workedUntil > (span?.until ?? at));
 }
+
+const hasServedOnlyBefore = (at: number, { servedAt = 0 }: Onset): boolean => servedAt > 0 && servedAt <= at;
 
 function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Suspect | undefined {
   const { explanation, weight, keys, span, isFirst, undoneAt } = happening;
@@ -156,17 +187,21 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
   // Nobody may have tried the subject for a while. That time counts too, but less, and only up to a point.
   const untriedMs = Math.min(lookBackMs, Math.max(0, onset.at - Math.max(until, onset.workedUntil)));
   const recency = 1 / (1 + Math.sqrt((workedMs + untriedMs / 20) / halvedAfterMs));
-  const hasServedSince = happening.kind === "look" && (onset.servedAt ?? 0) > until;
+  const hasServedSince = (onset.servedAt ?? 0) > until;
+  const isHarmlessSession = happening.kind === "look" && hasServedSince;
   // An undo would replace data that the subject is not even known to use.
   const isUndoRash = happening.kind === "restore" && tie.isNeeded !== true;
   const offered = isUndoRash ? { ...explanation, undo: undefined } : explanation;
   return {
     explanation: tie.way === undefined ? offered : reword(offered, (text) => `${text} (${tie.way})`),
-    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1) * (hasServedSince ? servedFactor : 1),
+    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1) * (isHarmlessSession ? servedFactor : 1),
     isNamed,
     kind: happening.kind,
     isIndirect: happening.isIndirect,
     hasWorkedSince: workedMs > 0,
+    hasServedSince,
+    isFailingRelease: tie.isOwn === true && logged.event.type === "DeploymentRequested" && hasServedOnlyBefore(until, onset),
+    isInstanceOrder: logged.event.type === "ServiceSlotsStopped",
     strength: "circumstantial",
   };
 }

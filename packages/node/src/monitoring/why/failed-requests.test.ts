@@ -3,6 +3,7 @@ import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { VolumeJobEnded, VolumeJobRequested } from "@aether/core/internal/storage/job/events";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
@@ -27,6 +28,12 @@ class VisitedSite extends WhySite {
 
   async visit(requests: number, status: 200 | 500): Promise<void> {
     this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors: status === 500 ? requests : 0 } });
+    await this.pass(1_000);
+  }
+
+  /** One count that has both. */
+  async visitMixed(requests: number, errors: number): Promise<void> {
+    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors } });
     await this.pass(1_000);
   }
 
@@ -219,5 +226,111 @@ describe("a command in an instance", () => {
     await site.pass(10_000);
     await site.visit(4, 500);
     expect((await site.ask("shop")).cause).toBe(cause);
+  });
+});
+
+it("gives counts, and no share, if requests that succeeded were counted with the first errors", async () => {
+  const site = await afterExec(withCache(1));
+  await site.visitMixed(7, 4);
+  await site.order("StopService", "cache");
+  expect(await site.chain("shop")).toMatch(/^shop\/web has answered 4 of its last 7 requests with an error\n/);
+});
+
+describe("of two changes", () => {
+  const notes = (web: number, db: number): string =>
+    serviceText(web, 'uses = ["db"]') +
+    cache.replace("cache", "db") +
+    `volumes = [{ name = "data", path = "data", size = "8MiB" }]\non_secret_change = "none"\n` +
+    `environment = { SCHEMA = "${db}", PASSWORD = "\${secrets:shop/password}" }\n`;
+
+  class NotesSite extends VisitedSite {
+    readonly releases = { web: 1, db: 1 };
+
+    async releaseNext(service: "web" | "db"): Promise<void> {
+      this.releases[service]++;
+      await this.release(notes(this.releases.web, this.releases.db));
+    }
+
+    restore(): void {
+      const id = `db.0.data.${String(this.world.index).padStart(8, "0")}`;
+      const task = { kind: "restore", from: "db.0.data", backup: "b359aec7" } as const;
+      const kept = { name: "before-restore-0000000a", volumes: ["db.0.data"] };
+      this.apply([
+        VolumeJobRequested.of(id, { task, tenant: null, dueAt: null }),
+        VolumeJobEnded.of(id, { state: "succeeded", outcome: { kept } }),
+      ]);
+    }
+  }
+
+  async function serving(): Promise<NotesSite> {
+    const site = new NotesSite();
+    site.setSecret("shop/password");
+    await site.deploy(notes(1, 1));
+    site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+    await site.pass(60_000);
+    return site;
+  }
+
+  const changes: Readonly<Record<string, (site: NotesSite) => unknown>> = {
+    release: (site) => site.releaseNext("web"),
+    "release of a used service": (site) => site.releaseNext("db"),
+    restore: (site) => site.restore(),
+    "changed secret": (site) => site.setSecret("shop/password"),
+    "ended stop of a used service": async (site) => {
+      await site.order("StopService", "db");
+      await site.order("StartService", "db");
+    },
+    exec: (site) => site.exec(`web-r${site.releases.web}`, "psql"),
+    restart: async (site) => {
+      await site.order("RestartService", "web");
+      await site.pass(60_000);
+    },
+    "restart of a used service": (site) => site.order("RestartService", "db"),
+  };
+  const kinds = Object.keys(changes);
+
+  it.each(kinds.flatMap((first) => kinds.map((second) => [first, second])))(
+    "the first (%s) is not blamed if a request succeeded before the second (%s)",
+    async (first, second) => {
+      const site = await serving();
+      await changes[first]?.(site);
+      await site.pass(15_000);
+      await site.visit(1, 200);
+      const servedIndex = site.world.index;
+      await changes[second]?.(site);
+      await site.pass(20_000);
+      await site.visit(5, 500);
+      const { chain, cause } = await site.ask("shop");
+      expect(cause).toBe("change");
+      expect(chain.at(-1)?.index).toBeGreaterThan(servedIndex);
+    },
+  );
+
+  it("a release that has never answered well comes first, and an untried restore before it is named too", async () => {
+    const site = await serving();
+    await site.visit(1, 200);
+    site.restore();
+    await site.releaseNext("web");
+    await site.visit(5, 500);
+    expect(await site.ask("shop")).toMatchObject({
+      undo: "aether app rollback shop/web",
+      note: expect.stringMatching(/^this may be the cause instead: volume shop\/db.0.data was restored/),
+    });
+  });
+
+  it("a restore has an undo only while no other change is close", async () => {
+    const ask = async (before: (site: NotesSite) => unknown) => {
+      const site = await serving();
+      await site.visit(1, 200);
+      await before(site);
+      site.restore();
+      await site.pass(20_000);
+      await site.visit(5, 500);
+      return site.ask("shop");
+    };
+    expect((await ask(() => undefined)).undo).toBe("aether volume restore shop/db.0.data --undo");
+    const { chain, undo, note } = await ask((site) => site.releaseNext("web"));
+    expect(chain[1]?.text).toContain("was restored");
+    expect([undo, note]).toEqual([null, expect.stringContaining("release 2 of shop/web")]);
   });
 });
