@@ -3,9 +3,8 @@ import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
-import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { findFailuresSince, showsErrors, type CountedRequests } from "../health/failed-requests.ts";
+import { findFailuresSince, showsErrors, sumCounts, type CountedRequests } from "../health/failed-requests.ts";
 import { recallVisit } from "../health/failing-services.ts";
 import { because, countsMs, link, notBefore, rootOf, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { spanOfRelease } from "./definitions.ts";
@@ -126,9 +125,6 @@ export function withFailedRequests(
   return because(link(`app-service/${service}`, `${fullNameOf(world, service)} ${describeCounts(total)}`), need);
 }
 
-const sumFrom = (from: number, counts: readonly CountedRequests[]) =>
-  counts.filter(({ since }) => since >= from).reduce((sum, { traffic }) => addTraffic(sum, traffic), noTraffic);
-
 const describeCounts = ({ errors, requests }: Totals): string =>
   `has answered ${requests === 1 ? "its last request" : `${errors} of its last ${requests} requests`} with an error`;
 
@@ -136,7 +132,7 @@ const describeShare = (totals: Totals): string => `answers ${percentOf(totals.er
 
 /** The errors since `from`. A count may include good requests from before the first error, so a share of it could be too low. */
 function describeErrors(from: number, counts: readonly CountedRequests[], steps: readonly Step[]): string | undefined {
-  const counted = sumFrom(from, counts);
+  const counted = sumCounts(counts.filter(({ since }) => since >= from));
   if (counted.errors > 0) return counted.errors < counted.requests ? describeCounts(counted) : describeShare(counted);
   const sum = (column: keyof Totals): number => steps.reduce((total, step) => total + (step.at >= from ? step[column] : 0), 0);
   return sum("errors") > 0 ? describeShare({ errors: sum("errors"), requests: sum("requests") }) : undefined;
