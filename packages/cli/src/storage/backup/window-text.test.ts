@@ -39,8 +39,12 @@ it("says how long an empty window normally lasts", () => {
 
 it("explains a window that begins before an application's oldest backup", () => {
   const window = [{ from: hour(1), until: hour(3) }];
-  const line = "the window begins before these backups, with an automatic one of the database alone";
-  expect(formatApplicationWindow({ window, backups: [{ at: hour(2) }] }, "shop", hour(3)).split("\n")[0]).toBe(line);
+  const line = "the earliest seconds come from a backup that Aether made of the database alone";
+  expect(
+    formatApplicationWindow({ window, backups: [{ at: hour(2) }] }, "shop", hour(3))
+      .split("\n")
+      .at(-1),
+  ).toBe(line);
   expect(formatApplicationWindow({ window, backups: [{ at: hour(0) }, { at: hour(2) }] }, "shop", hour(3))).not.toContain(line);
   expect(formatApplicationWindow({ backups: [{ at: hour(2) }] }, "shop", hour(3))).toBe("");
 });

@@ -40,7 +40,7 @@ export function formatApplicationWindow({ window, backups }: Listed, name: strin
   const text = formatWindow(window, `aether app restore ${name}`, now);
   const start = window?.[0]?.from;
   if (start === undefined || backups.some(({ at }) => at <= start)) return text;
-  return `the window begins before these backups, with an automatic one of the database alone\n${text}`;
+  return `${text}\nthe earliest seconds come from a backup that Aether made of the database alone`;
 }
 
 /** A gap takes at least one column, however short it is. */

@@ -40,10 +40,11 @@ export async function readTarget(api: Api, name: string, shell: Pick<Shell, "err
     const meant = (stable ?? lastDeployment)?.workload;
     const workload = meant === undefined ? null : await orNull(readWorkload(api, meant));
     if (workload === null) throw error;
-    if (candidate !== undefined) shell.err(`this is ${meant}; the candidate is ${candidate.workload}\n`);
+    const note = (text: string): void => shell.err(`note: ${name} stands for ${meant}${text}\n`);
+    if (candidate !== undefined) note(`; the candidate is ${candidate.workload}`);
     else if (lastDeployment?.state === "rolled-back")
-      shell.err(
-        `this is ${meant}${lastDeployment.workload === meant ? ", which" : `; ${lastDeployment.workload}`} was rolled back\n`,
+      note(
+        lastDeployment.workload === meant ? ", which was rolled back" : `, because ${lastDeployment.workload} was rolled back`,
       );
     return workload;
   }

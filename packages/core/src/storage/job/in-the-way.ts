@@ -29,8 +29,7 @@ export function describeJobInTheWay(world: World, { row }: VolumeJob): string {
   const purpose = findBackupPurpose(row);
   if (purpose !== undefined)
     return `an automatic backup of ${comesFirst}, ${purpose} (it will be in: aether volume backup list ${name})`;
-  if ("upkeep" in task)
-    return `an automatic check of the backups of ${comesFirst}, which follows each backup and removes old ones`;
+  if ("upkeep" in task) return `an automatic check of the backups of ${comesFirst}`;
   const isOfReplacedData = "name" in task && keptSnapshotPattern.test(task.name ?? "");
   if (isOfReplacedData && task.kind === "rollback") return `the undo of a restore of ${comesFirst}`;
   if (isOfReplacedData && task.kind === "remove-snapshot")

@@ -88,7 +88,5 @@ it("a job that waits for the check after a backup says so in plain words", async
   const m = await running();
   await backUp(m, () => made);
   const job = await ask(m, { kind: "snapshot" });
-  expect(shown(m, job).waiting).toBe(
-    "an automatic check of the backups of the volume db.0.data comes first, which follows each backup and removes old ones",
-  );
+  expect(shown(m, job).waiting).toBe("an automatic check of the backups of the volume db.0.data comes first");
 });
