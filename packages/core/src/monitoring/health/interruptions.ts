@@ -12,7 +12,7 @@ import {
   traceWork,
   wantedWorkloads,
 } from "../../scheduling/workload/trace.ts";
-import { isActive, isUnready, placements } from "../../workloads/placement/state.ts";
+import { isActive, isUnready, placements, workloadOf, type Placement } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 
 /** For so long a change of a workload, such as a start or a new secret, explains that instances are starting. */
@@ -33,7 +33,16 @@ export function isInterrupted(world: World, id: string, now: number): boolean {
 
 /** Whether an instance has used up its check's grace and failures, or has had to be restarted since it was last ordered to start. */
 export const hasFault = (world: World, id: string): boolean =>
-  listActive(world, id).some(({ row }) => row.report?.state.run === row.run && (isUnready(row) || row.report.state.restarts > 0));
+  listActive(world, id).some(
+    (each) => each.row.report?.state.run === each.row.run && (isUnready(each.row) || hasCrashed(world, each)),
+  );
+
+/** `restarts` counts for a placement's whole life, so it says nothing of a start that follows a change of the workload. */
+function hasCrashed(world: World, { id, row }: Placement): boolean {
+  const changedAt = world.get(workloads, workloadOf(id))?.at ?? -Infinity;
+  const isOrdered = row.report?.state.phase !== "restarting" && row.since - changedAt <= startMs;
+  return (row.report?.state.restarts ?? 0) > 0 && !isOrdered;
+}
 
 const isBeingRestored = (world: World, id: string): boolean =>
   world.get(services, id)?.row.restored != null || deploymentsOf(world, id, "open").some(({ row }) => row.cause === "restore");

@@ -7,6 +7,7 @@ import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overv
 import { TenantOverviewBuilder } from "@aether/core/internal/monitoring/overview/tenant-overview";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
+import { WorkloadRestarted } from "@aether/core/internal/workloads/workload/events";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { client, failing, serving, withDatabase, type WatchedSite } from "./testing/watched-site.ts";
@@ -171,8 +172,23 @@ describe("a service without a ready instance", () => {
 
   it.each([failsCheck, { phase: "starting", restarts: 1 }])("is a warning at once if it has served: %o", async (report) => {
     const site = await serving(withDatabase);
+    await site.pass(61_000);
     site.report(site.deployment("db.1").workload, report);
     expect(askHealth(site)).toMatchObject({ status: "warning", reasons: [{ rule: "service-down" }] });
+  });
+
+  it("is only noted in an ordered restart, although it has crashed once long before", async () => {
+    const site = await serving(withDatabase);
+    const { workload } = site.deployment("db.1");
+    site.report(workload, { restarts: 1 });
+    await site.pass(600_000);
+    site.apply([WorkloadRestarted.of(workload, {})]);
+    await site.pass(1_000);
+    site.report(workload, { phase: "starting", restarts: 1 });
+    expect(askHealth(site)).toMatchObject({
+      status: "healthy",
+      notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
+    });
   });
 
   it.each([failsCheck, waitsForDisk])("hides no failed requests of another: %o", async (report) => {
