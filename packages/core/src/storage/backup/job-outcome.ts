@@ -82,9 +82,13 @@ function withVolumeNames(world: World, job: VolumeJobRow, outcome: Outcome): Out
   return { ...outcome, fault: nameVolumesIn(world, outcome.fault, disksOf(job)).slice(0, faultCharsMax).toWellFormed() };
 }
 
-/** The node's clock may be ahead. */
-const withCaptureBy = (now: number, outcome: Outcome): Outcome =>
-  (outcome.capturedAt ?? 0) > now ? { ...outcome, capturedAt: now } : outcome;
+/** The clock of a node that has made a backup may have been ahead. */
+function withCaptureBy(now: number, outcome: Outcome): Outcome {
+  const limit = <A extends Pick<Outcome, "capturedAt">>(each: A): A =>
+    (each.capturedAt ?? 0) > now ? { ...each, capturedAt: now } : each;
+  const { backups, foreign } = outcome;
+  return { ...limit(outcome), ...(backups && { backups: backups.map(limit) }), ...(foreign && { foreign: foreign.map(limit) }) };
+}
 
 /** An agent may go on after a failed dump, and only warn. Its job fails all the same. */
 const withFailedDump = (outcome: Outcome): Outcome =>

@@ -37,6 +37,13 @@ it("a node whose clock is ahead dates no capture after the end of its job", asyn
   expect(showCatalog(m.world, id).backups[0]?.at).toBeLessThanOrEqual(m.clock.now());
 });
 
+it("a backup that a list dates in the future was captured no later than now", async () => {
+  const m = await running();
+  const found = { id: "aaaaaaaa", at: m.clock.now(), bytes: null, consistency: "none", capturedAt: m.clock.now() + 86_400_000 };
+  await report(m, await ask(m, { kind: "list", from: id }), { outcome: { backups: [found] } });
+  expect(showCatalog(m.world, id).backups[0]?.at).toBeLessThanOrEqual(m.clock.now());
+});
+
 it("a backup of an earlier release gets its time from the next list of the repository", async () => {
   const m = await running();
   const capturedAt = await backUp(m, () => made);
