@@ -138,7 +138,7 @@ async function followAndCheck(
     if (hasPasswords) await checkRoutePasswords(following, (shown) => services.includes(shown.name));
     if (call.switched("wait")) await requireServing(following, services, deployments, call.switched("start-empty"));
   });
-  noteUncheckedServing(following, result.application);
+  if (result.services.some(({ deployment }) => deployment !== null)) noteUncheckedServing(following, result.application);
   return code;
 }
 
