@@ -171,7 +171,7 @@ describe("an application", () => {
   it("shows the backup of each volume", async () => {
     const member = new Member();
     await bind(applicationKind, "showBackup")(member.open("app backup show shop"));
-    expect(member.printed).toMatch(/^db.0.wal +one moment/m);
+    expect(member.printed).toMatch(/^db.0.wal +consistent/m);
   });
 
   it("verifies a repository once", async () => {

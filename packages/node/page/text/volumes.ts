@@ -66,8 +66,8 @@ export function volumeState({ deleting, inUse, lost, replication, standalone }: 
 
 export const consistencyText: Readonly<Record<Consistency, string>> = {
   stopped: "no instance ran",
-  snapshot: "one moment",
-  frozen: "one moment, frozen",
+  snapshot: "consistent",
+  frozen: "consistent, frozen",
   hook: "live files, after the hook",
   none: "live files",
 };

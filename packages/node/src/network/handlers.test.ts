@@ -144,8 +144,8 @@ it("the conditions name what is wrong, and hold only while the network is on", a
     { summary: "a does not reach b at UDP port 7401" },
     { summary: "a cannot change its private network: nft has failed" },
   ]);
-  // A slow node is no fault, so it must not change the exit code of `aether health`.
-  expect(protectionNotes(bench.market.world)).toContainEqual(expect.stringMatching(/wireguard-go: a$/));
+  // A slow node is no fault, and offers nothing to do. `aether network status` shows it.
+  expect(protectionNotes(bench.market.world).join()).not.toContain("wireguard-go");
   expect(bench.configure({ mode: "off" })).toBe("accepted");
   expect(findings()).toEqual([]);
 });

@@ -108,7 +108,7 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     backedUp.from = turn();
     const said = await aether("app backup create ring");
     backedUp.until = turn();
-    expect(said).toMatch(/^backup \w{8} of ring: 6 volumes, .* \(one moment\)/);
+    expect(said).toMatch(/^backup \w{8} of ring: 6 volumes, .* \(consistent\)/);
     backedUp.id = said.split(" ")[1] ?? "";
     await aether("volume backup create count.2.right");
     await awaitIdle();
@@ -151,7 +151,7 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     await awaitIdle();
     await tab.sees("Backup has succeeded", tab.region("Backups").first());
     await expect.poll(() => tab.page.getByRole("combobox", { name: "Backup" }).inputValue(), patiently).toBe(await readNewest());
-    await tab.sees("one moment");
+    await tab.sees("consistent");
     expect([await tab.barriers(), tab.faults]).toEqual([[], []]);
   });
 

@@ -57,7 +57,7 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of an application", 
   it("is whole while a service is stopped", async () => {
     for (const name of ["rows", "app.db", "app.db-wal"]) writeFileSync(fileOn("a1", name), "backed up");
     await aether("app stop blog/worker");
-    expect(await aether("app backup create blog")).toMatch(/2 volumes, .*\(one moment\)/);
+    expect(await aether("app backup create blog")).toMatch(/2 volumes, .*\(consistent\)/);
   });
 
   it("gives several paths, and a database with its journal", async () => {

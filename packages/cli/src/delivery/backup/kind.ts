@@ -12,7 +12,7 @@ import { requireSnapshot } from "../../storage/backup/choose.ts";
 import type { Listing, Removal, Result, SubjectKind, Work } from "../../storage/backup/subject.ts";
 import { consistencyText } from "../../storage/backup/text.ts";
 import { bindVerbs } from "../../storage/backup/verbs.ts";
-import { formatApplicationWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
+import { formatWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { chooseSet } from "./choose.ts";
@@ -74,7 +74,7 @@ async function listBackups(target: Target): Promise<Listing> {
     json: sets,
     rows: sets.backups.map((set) => ({ ...set, volumeCount: set.volumes.length, holds: holdsText(set, sets) })),
     mayBeStale: !isRead,
-    below: formatApplicationWindow(sets, target.name, Date.now()),
+    below: formatWindow(sets.window, `aether app restore ${target.name}`, Date.now()),
     withoutRows: formatWindowAlone(sets.window, target.name, Date.now()),
     notes: leftOutText(sets, "backups lack") + restoringText(sets, target.name),
   };
@@ -140,7 +140,7 @@ async function takeSnapshot(target: Target, snapshot = timeName()): Promise<Work
   return {
     jobs,
     requested: json,
-    describe: () => ({ json, words: `snapshot ${snapshot} of ${name}: ${countText(jobs)} (one moment)` }),
+    describe: () => ({ json, words: `snapshot ${snapshot} of ${name}: ${countText(jobs)} (consistent)` }),
   };
 }
 
@@ -150,7 +150,7 @@ async function listSnapshots(target: Target): Promise<Listing> {
     id: name,
     at,
     volumeCount: volumes.length,
-    holds: obstacle?.message ?? "one moment",
+    holds: obstacle?.message ?? "consistent",
   }));
   return { json: shown, rows };
 }

@@ -53,7 +53,7 @@ export async function refreshUnfilled(target: Target, { unfilled = [] }: SetsSho
 
 export const countText = ({ length }: readonly unknown[]): string => counted(length, "volume");
 
-export const momentsText = (isOneMoment: boolean): string => (isOneMoment ? "one moment" : "several moments");
+export const momentsText = (isOneMoment: boolean): string => (isOneMoment ? "consistent" : "several moments");
 
 export const leftOutText = ({ leftOut, leftOutNames = leftOut }: SetsShown, consequence: string): string =>
   leftOut.length === 0 ? "" : `warning: ${consequence} ${leftOutNames.join(", ")}, ${whyLeftOut}\n`;

@@ -297,7 +297,7 @@ memory = "32MiB"`;
     await aether(`deploy ${notesWith("white")}`);
     await tab.goTo("#/applications/notes");
     await tab.region("Backups").getByRole("combobox").selectOption(backup);
-    await tab.sees(/2 volumes, .*moment/, tab.region("Backups"));
+    await tab.sees(/2 volumes, .*(consistent|several moments)/, tab.region("Backups"));
     expect(await tab.region("Backups").innerText()).not.toContain("lack");
     await expectNoBarriers();
   });

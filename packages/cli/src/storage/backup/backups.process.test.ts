@@ -103,7 +103,7 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
   });
 
   it("has a snapshot beside its reader, and is rolled back after its name is asked for", async () => {
-    expect(await aether("volume snapshot create old.0.data --name before")).toContain("is on a1 (one moment, frozen)");
+    expect(await aether("volume snapshot create old.0.data --name before")).toContain("is on a1 (consistent, frozen)");
     await aether("workload remove report --purge --yes");
     writeFileSync(join(data, "starts"), "damaged\n");
     const restore = "volume restore old.0.data --snapshot before";
@@ -117,7 +117,7 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
     expect(await aether("volume backup list old.0.data")).toMatch(/before-restore-\w{8} snapshot .* replaced data, until /);
     expect(await aether("volume restore old.0.data --undo --snapshot before", exit.usage)).toContain("do not go together");
     const said = await aether("volume restore old.0.data --undo --yes");
-    expect(said).toMatch(/the present data of old.0.data \(.*2(\.0)? MiB on a1, no backup\) is kept for a day/);
+    expect(said).toMatch(/the present data of old.0.data \(.*2(\.0)? MiB( on disk,)? on a1, no backup\) is kept for a day/);
     await expect.poll(starts, patiently).toBe("damaged\npg\n");
   });
 
@@ -175,7 +175,7 @@ ${more}`;
     expect(await declare("db")).not.toContain("warning");
     // The later stories wait for a restored instance to fill this file, so the backup must have it empty.
     writeFileSync(fileOf("a1", "seen"), "");
-    expect(await aether("volume backup create db.0.data")).toMatch(/new \(one moment, frozen\).* were frozen for \d/);
+    expect(await aether("volume backup create db.0.data")).toMatch(/new \(consistent, frozen\).* were frozen for \d/);
     expect(await aether("volume show db.0.data")).toMatch(/the next is due \S+ 02:30/);
   });
 

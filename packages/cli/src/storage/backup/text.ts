@@ -9,8 +9,8 @@ import { printable } from "../../base/terminal/printable.ts";
 
 export const consistencyText: Readonly<Record<Consistency, string>> = {
   stopped: "no instance ran",
-  snapshot: "one moment",
-  frozen: "one moment, frozen",
+  snapshot: "consistent",
+  frozen: "consistent, frozen",
   hook: "live files, after the hook",
   none: "live files",
 };

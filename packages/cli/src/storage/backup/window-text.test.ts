@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { formatApplicationWindow, formatWindow, formatWindowAlone } from "./window-text.ts";
+import { formatWindow, formatWindowAlone } from "./window-text.ts";
 
 const hour = (hours: number): number => Date.UTC(2026, 10, 21) + hours * 3_600_000;
 
@@ -10,18 +10,18 @@ it("draws a gap of one second, and the time since the log has ended", () => {
   ];
   expect(formatWindow(window, "aether app restore shop", hour(6)).split("\n")).toEqual([
     "restorable window, in UTC:",
-    "  [####################.#############################..........] now",
+    "  [####################.#############################          ] now",
     "  any second  2026-11-21 00:00:00 to 2026-11-21 02:00:00",
     "  gap         2026-11-21 02:00:00 to 2026-11-21 02:00:02",
     "  any second  2026-11-21 02:00:02 to 2026-11-21 05:00:00",
-    "  gap         2026-11-21 05:00:00 to 2026-11-21 06:00:00",
+    "  not copied yet: the time since 2026-11-21 05:00:00",
     "a gap has no copied log: the database was restored or down, was idle before its node was lost, or its log was lost",
     "to return to a second: aether app restore shop --at TIME",
   ]);
 });
 
 it("draws no gap after a log that is being copied", () => {
-  expect(formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 1_200)).not.toContain("gap");
+  expect(formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 1_200)).not.toMatch(/gap|not copied/);
 });
 
 it("shows a database's window before its application has a backup", () => {
@@ -37,14 +37,8 @@ it("says how long an empty window normally lasts", () => {
   expect(formatWindow([], "", hour(1))).toContain("about a minute");
 });
 
-it("explains a window that begins before an application's oldest backup", () => {
-  const window = [{ from: hour(1), until: hour(3) }];
-  const line = "the earliest seconds come from a backup that Aether made of the database alone";
-  expect(
-    formatApplicationWindow({ window, backups: [{ at: hour(2) }] }, "shop", hour(3))
-      .split("\n")
-      .at(-1),
-  ).toBe(line);
-  expect(formatApplicationWindow({ window, backups: [{ at: hour(0) }, { at: hour(2) }] }, "shop", hour(3))).not.toContain(line);
-  expect(formatApplicationWindow({ backups: [{ at: hour(2) }] }, "shop", hour(3))).toBe("");
+it("does not call the time since the last copied second a gap", () => {
+  const text = formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 34_000);
+  expect(text).toContain("not copied yet: the time since 2026-11-21 01:00:00");
+  expect(text).not.toContain("gap");
 });

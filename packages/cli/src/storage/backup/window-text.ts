@@ -19,36 +19,30 @@ export function formatWindow(window: RestorableWindow | undefined, restore: stri
 
   const end = now - last.until < presentMs ? last.until : now;
   const gaps = window.flatMap(({ until }, index) => {
-    const next = window[index + 1]?.from ?? end;
+    const next = window[index + 1]?.from ?? until;
     return next > until ? { from: until, until: next } : [];
   });
   const lines = [...window.map((span) => ({ ...span, label: "any second" })), ...gaps.map((gap) => ({ ...gap, label: "gap" }))]
     .toSorted((a, b) => a.from - b.from || a.until - b.until)
     .map(({ label, from, until }) => `  ${label.padEnd(12)}${momentText(from)} to ${momentText(until)}`);
-  const picture = `  [${drawGaps(gaps, first.from, end)}] now`;
+  // The log of the time since may still arrive, so that is no gap.
+  const uncopied = end > last.until ? [{ from: last.until, until: end }] : [];
+  lines.push(...uncopied.map(({ from }) => `  not copied yet: the time since ${momentText(from)}`));
+  const picture = `  [${drawWindow({ from: first.from, until: end }, gaps, uncopied)}] now`;
   const legend = gaps.length === 0 ? [] : [gapLegend];
   return ["restorable window, in UTC:", picture, ...lines, ...legend, `to return to a second: ${restore} --at TIME`].join("\n");
 }
 
-interface Listed {
-  readonly window?: RestorableWindow;
-  readonly backups: readonly { readonly at: number }[];
-}
-
-/** Below an application's backups. A database's base backup is no backup of the whole application, so it has no row there. */
-export function formatApplicationWindow({ window, backups }: Listed, name: string, now: number): string {
-  const text = formatWindow(window, `aether app restore ${name}`, now);
-  const start = window?.[0]?.from;
-  if (start === undefined || backups.some(({ at }) => at <= start)) return text;
-  return `${text}\nthe earliest seconds come from a backup that Aether made of the database alone`;
-}
-
-/** A gap takes at least one column, however short it is. */
-function drawGaps(gaps: RestorableWindow, start: number, end: number): string {
-  const columnMs = Math.max(1, end - start) / columns;
-  const hasGap = (column: number): boolean =>
-    gaps.some(({ from, until }) => from < start + (column + 1) * columnMs && until > start + column * columnMs);
-  return Array.from({ length: columns }, (_, column) => (hasGap(column) ? "." : "#")).join("");
+/** A gap takes at least one column, however short it is. So does the time that is not copied yet, which stays blank. */
+function drawWindow(whole: RestorableWindow[number], gaps: RestorableWindow, uncopied: RestorableWindow): string {
+  const columnMs = Math.max(1, whole.until - whole.from) / columns;
+  return Array.from({ length: columns }, (_, column) => {
+    const start = whole.from + column * columnMs;
+    const touches = (spans: RestorableWindow): boolean =>
+      spans.some(({ from, until }) => from < start + columnMs && until > start);
+    if (touches(gaps)) return ".";
+    return touches(uncopied) ? " " : "#";
+  }).join("");
 }
 
 /** For an application without a backup, because a database gets its first one alone. Undefined if no second can be restored. */

@@ -101,6 +101,20 @@ it("names the volumes with data that have no backup", () => {
   expect(lacks(bench, "backups-of-volumes")).toEqual(["volumes without a backup: db.0.data"]);
 });
 
+it("points to no setup page while a first backup is under way, but does once that has failed", () => {
+  const bench = clusterOnHosts(
+    `${clusterFile}[volume_backup]\nrepository = "/mnt/backups"\npassword = "\${secrets:backup/password}"\n`,
+  );
+  runOn(bench, "a1", "db", { volumes: [{ name: "data", path: "data", driver: "folder", sizeBytes: MiB }] });
+  bench.world.apply([VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: MiB, tenant: null })]);
+  bench.world.apply([VolumeUsed.of("db.0.data", {})]);
+  bench.world.apply([VolumeJobRequested.of("db.0.data.0000000a", { task: { kind: "backup" }, tenant: null, dueAt: null })]);
+  expect(verdictOf(bench).notes).toContain("volumes whose first backup is under way or scheduled: db.0.data");
+  expect(lacks(bench, "backups-of-volumes")).toEqual([]);
+  bench.world.apply([VolumeJobEnded.of("db.0.data.0000000a", { state: "failed", outcome: { fault: "wrong password" } })]);
+  expect(lacks(bench, "backups-of-volumes")).toEqual(["volumes without a backup: db.0.data"]);
+});
+
 it("names the volumes whose newest backup has gone to their own disk", () => {
   const bench = clusterOnHosts();
   bench.world.apply([VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: MiB, tenant: null })]);

@@ -7,12 +7,13 @@ import { backupsOf } from "../../cluster/backup-job/state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { declaredFenceLevels, effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import type { World } from "../../kernel/world.ts";
-import { findNewestBackupOutcome } from "../../storage/backup/newest-backup.ts";
+import { findFailure, findNewestBackupOutcome } from "../../storage/backup/newest-backup.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
 import { resolveBackupPolicy } from "../../storage/backup/target.ts";
 import { databases } from "../../storage/database/state.ts";
 import { restoreWindowMsOf } from "../../storage/database/window.ts";
 import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
+import { isOpen, volumeJobs } from "../../storage/job/state.ts";
 import { hasData, isKnownEmpty, volumes, writerOf } from "../../storage/volume/state.ts";
 import { endsByFence, placements } from "../../workloads/placement/state.ts";
 import { mountingWorkloads } from "../../workloads/placement/volume-users.ts";
@@ -53,6 +54,8 @@ export function withChecklistNotes(world: World, verdict: Verdict): Verdict {
     const lack = find(world);
     return lack === null ? [] : [`${lack}; see: ${section}`];
   });
+  const awaited = findAwaitedBackups(world);
+  if (awaited !== null) notes.push(awaited);
   return notes.length === 0 ? verdict : { ...verdict, notes: [...(verdict.notes ?? []), ...notes] };
 }
 
@@ -61,15 +64,36 @@ function findLocalBackups(world: World): string | null {
   return hasBackupRemote(world) ? null : "the cluster's backups are pushed to no bucket or git remote";
 }
 
-/** A backup policy stands in a workload's file, so only the volumes that a workload owns or mounts count. */
 export function findVolumesWithoutBackup(world: World): string | null {
-  const lacking: string[] = [];
-  for (const volume of world.all(volumes)) {
+  const lacking = listVolumesWithoutBackup(world).filter((id) => !awaitsFirstBackup(world, id));
+  return lacking.length === 0 ? null : `volumes without a backup: ${nameVolumes(world, lacking)}`;
+}
+
+/** Nothing is left to set up for these, so the note points to no page. */
+function findAwaitedBackups(world: World): string | null {
+  const waiting = listVolumesWithoutBackup(world).filter((id) => awaitsFirstBackup(world, id));
+  return waiting.length === 0 ? null : `volumes whose first backup is under way or scheduled: ${nameVolumes(world, waiting)}`;
+}
+
+/** A backup policy stands in a workload's file, so only the volumes that a workload owns or mounts count. */
+function listVolumesWithoutBackup(world: World): readonly string[] {
+  return [...world.all(volumes)].flatMap((volume) => {
     const hasWorkload = world.get(workloads, writerOf(volume)) !== undefined || mountingWorkloads(world, volume.id).length > 0;
     const isInUse = hasData(world, volume.row) && hasWorkload;
-    if (isInUse && catalogOf(world, volume.id).backups.length === 0) lacking.push(nameOfVolume(world, volume.id));
-  }
-  return lacking.length === 0 ? null : `volumes without a backup: ${someOf(lacking.toSorted(), namesMax)}`;
+    return isInUse && catalogOf(world, volume.id).backups.length === 0 ? volume.id : [];
+  });
+}
+
+/** After a failed attempt, the setup may be at fault after all. */
+function awaitsFirstBackup(world: World, id: string): boolean {
+  if (resolveBackupPolicy(world, id).repository === undefined) return false;
+  const attempts = world.by(volumeJobs, "volume", id).filter(({ row }) => row.task.kind === "backup");
+  if (attempts.some(({ row }) => findFailure(row) !== undefined)) return false;
+  return attempts.some(({ row }) => isOpen(row)) || catalogOf(world, id).next.backup !== null;
+}
+
+function nameVolumes(world: World, ids: readonly string[]): string {
+  return someOf(ids.map((id) => nameOfVolume(world, id)).toSorted(), namesMax);
 }
 
 /** With `restore_window = false` the operator has chosen. A copy that is wanted and fails has an alert of its own. */

@@ -1,11 +1,9 @@
-/** What `aether health` says of protections that are missing or slow. These are notes, so that an upgrade changes no script's exit code. */
+/** What `aether health` says of protections that are missing. These are notes, so that an upgrade changes no script's exit code. */
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { findUndecidedProtections } from "../../config/default-keys.ts";
 import type { World } from "../../kernel/world.ts";
-import { networkNodes } from "../../network/node/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { someOf } from "../../kernel/text/some-of.ts";
 
 const risks: Readonly<Record<string, string>> = {
   private_ports:
@@ -19,7 +17,7 @@ export function protectionNotes(world: World): readonly string[] {
   // The nodes of a local cluster listen on loopback.
   const isExposed = cluster !== undefined && cluster.provider !== "local" && world.count(workloads) > 0;
   const notes = isExposed ? [noteUndecided(cluster.configuration), noteCounting(world)] : [];
-  return [...notes, noteSlowTunnels(world)].filter((note) => note !== null);
+  return notes.filter((note) => note !== null);
 }
 
 function noteUndecided(configuration: unknown): string | null {
@@ -31,9 +29,4 @@ function noteUndecided(configuration: unknown): string | null {
 function noteCounting(world: World): string | null {
   if (networkSettingsOf(world)?.mode !== "counting") return null;
   return "workloads still reach those that their files do not name; once `aether network refusal list` stays empty: aether network enforce";
-}
-
-function noteSlowTunnels(world: World): string | null {
-  const slow = networkSettingsOf(world) === undefined ? [] : world.by(networkNodes, "has", "slow").map(({ id }) => id);
-  return slow.length === 0 ? null : `nodes without WireGuard in their kernel use the slower wireguard-go: ${someOf(slow, 5)}`;
 }

@@ -38,7 +38,6 @@ function traitsOf(row: NetworkNodeRow): readonly string[] {
     unavailable: row.report?.state.state === "unavailable",
     fault: router?.fault !== undefined,
     "broken-path": router !== undefined && router.brokenPaths.length > 0,
-    slow: router?.engine === "wireguard-go",
     relay: row.relaySlot !== undefined,
     rotating: isRotating(row),
   };

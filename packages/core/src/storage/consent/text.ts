@@ -46,13 +46,27 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
   }
 }
 
-export function formatData({ sizeBytes, usedBytes, node, copiesOn = [], lastBackupAt }: VolumeAtStake): string {
+export function formatData(stake: VolumeAtStake): string {
+  const size = formatSize(stake);
+  return [stake.node === null ? size : `${size} on ${stake.node}`, ...listSafeguards(stake)].join(", ");
+}
+
+/** For a text that also gives the size of a backup, which is often smaller. */
+export function formatDataOnDisk(stake: VolumeAtStake): string {
+  if (stake.usedBytes === null) return formatData(stake);
+  const place = stake.node === null ? [] : [`on ${stake.node}`];
+  return [`${formatSize(stake)} on disk`, ...place, ...listSafeguards(stake)].join(", ");
+}
+
+function formatSize({ sizeBytes, usedBytes }: VolumeAtStake): string {
   const known = [usedBytes, sizeBytes === 0 ? null : sizeBytes].filter((bytes) => bytes !== null);
-  const size = known.length === 0 ? "not measured" : known.map((bytes) => bytesText(bytes)).join(" of ");
-  const place = node === null ? size : `${size} on ${node}`;
+  return known.length === 0 ? "not measured" : known.map((bytes) => bytesText(bytes)).join(" of ");
+}
+
+function listSafeguards({ copiesOn = [], lastBackupAt }: VolumeAtStake): readonly string[] {
   const copies = copiesOn.length === 0 ? [] : [`a copy on ${copiesOn.join(" and ")}`];
   const backup = lastBackupAt === null ? "no backup" : `last backup ${minuteText(lastBackupAt)}`;
-  return [place, ...copies, backup].join(", ");
+  return [...copies, backup];
 }
 
 export function formatServingAtStake({ name, stops, routes }: ServingAtStake): string {

@@ -133,6 +133,6 @@ function chooseBackup(name: string, sets: SetsShown, backup: string | undefined,
 
 export function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {
   if (obstacle !== null) return obstacle.message;
-  const moment = oneMoment ? "one moment" : "several moments";
+  const moment = oneMoment ? "consistent" : "several moments";
   return madeFor === undefined ? moment : `${moment}, of the application ${madeFor}`;
 }
