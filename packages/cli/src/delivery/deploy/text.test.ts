@@ -26,6 +26,23 @@ it("a plan names changed fields in words, and no strategy of one step", () => {
   ]);
 });
 
+it.for([
+  [["environment", "version", "PGPASSWORD"], "version, environment.PGPASSWORD"],
+  [["environment", "port"], "environment, port"],
+] as const)("a plan names a changed variable as one change: %j", ([changes, text]) => {
+  const web = {
+    name: "web",
+    action: "amend",
+    deployment: null,
+    changes,
+    total: 1,
+    totalBefore: 1,
+    rollout: rolloutOf(),
+  } as const;
+  const [line] = planLines({ services: [web], replaced: [], missing: [], warnings: [] }, false);
+  expect(line?.split("; changed: ")[1]).toBe(text);
+});
+
 it("a plan says why another tag is no release", () => {
   const web = { name: "web", action: "amend", deployment: null, total: 1, totalBefore: 1, rollout: rolloutOf() } as const;
   const lineOf = (...changes: string[]) =>

@@ -81,7 +81,7 @@ function servicePlanText(service: ServicePlan, verb: string): string {
   const name = nameInApplication(service);
   const release = `release ${splitEnding(service.deployment ?? "").ending.slice(1)}`;
   const size = instancesText(service);
-  const changed = changes.length === 0 ? "" : `; changed: ${changes.map(fieldText).join(", ")}`;
+  const changed = changes.length === 0 ? "" : `; changed: ${qualifyVariables(changes).map(fieldText).join(", ")}`;
   switch (action) {
     case "none":
       return `${name} needs no new release; it has ${size}`;
@@ -99,6 +99,14 @@ function servicePlanText(service: ServicePlan, verb: string): string {
       return `${released}\n  ${rollout.strategy}: ${stepsText(rollout.steps)}${hold}`;
     }
   }
+}
+
+/** A plan lists the fields, such as `environment`, and after them the variables. People read one change: `environment.NAME`. */
+function qualifyVariables(changes: readonly string[]): readonly string[] {
+  const firstVariable = changes.findIndex((change) => !/^[a-z][A-Za-z]*$/.test(change));
+  if (firstVariable === -1 || !changes.includes("environment")) return changes;
+  const fields = changes.slice(0, firstVariable).filter((field) => field !== "environment");
+  return [...fields, ...changes.slice(firstVariable).map((variable) => `environment.${variable}`)];
 }
 
 /** A stored field in words: "memory limit" for `memoryLimitBytes`. The name of a changed variable stays as it is. */
