@@ -8,6 +8,7 @@ import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { formatEmptyLog } from "./empty-log.ts";
 import { selectPlacements, readTarget, parseTarget } from "./instances.ts";
 import { printKeptLines } from "./kept-lines.ts";
 import { PlacementLog, type LogOutput } from "./placement-log.ts";
@@ -38,7 +39,11 @@ export const run: Run = async (call, shell) => {
     };
     const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("limit"), output));
     if (call.switched("follow")) return await follow({ ...connection, api }, workload, logs, call, output);
-    if (logs.length > 0) return await printEach(api, logs, shell);
+    if (logs.length > 0) {
+      await printEach(api, logs, shell);
+      if (!logs.some(({ hasPrinted }) => hasPrinted)) shell.err(formatEmptyLog(call));
+      return exit.done;
+    }
     const why = call.switched("previous") ? "no previous log; restarts on the same node go on in the current one" : "not run yet";
     throw new Failure(exit.notFound, `${workload.name} has ${why}`, `aether workload show ${workload.fullName ?? workload.name}`);
   } finally {
@@ -75,7 +80,7 @@ function choosePlacements(workload: WorkloadShown, call: Invocation): InstanceSh
 }
 
 /** Prints the logs one after another. A node that does not answer does not keep the others' logs from being printed. */
-async function printEach(api: Api, logs: readonly PlacementLog[], shell: Shell): Promise<number> {
+async function printEach(api: Api, logs: readonly PlacementLog[], shell: Shell): Promise<void> {
   let last: Failure | undefined;
   for (const log of logs) {
     await log.print(false).catch(async (error: unknown) => {
@@ -89,7 +94,6 @@ async function printEach(api: Api, logs: readonly PlacementLog[], shell: Shell):
     });
   }
   if (last !== undefined) throw last;
-  return exit.done;
 }
 
 /** Follows these logs and those of new placements, until a log fails, or the workload has ended and no run is scheduled. */

@@ -29,6 +29,7 @@ export const forTerminal = (line: string): string =>
 
 export class PlacementLog {
   readonly instance: InstanceShown;
+  hasPrinted = false;
   readonly #context: Context;
   readonly #lines: number | undefined;
   readonly #output: LogOutput;
@@ -95,6 +96,7 @@ export class PlacementLog {
 
   #write(bytes: Buffer): void {
     const { shell, json, prefixed } = this.#output;
+    this.hasPrinted ||= bytes.length > 0;
     if (!json && !prefixed && !shell.outIsTerminal) return void process.stdout.write(bytes);
     const lines = (this.#partialLine + this.#decoder.write(bytes)).split(/\r?\n/);
     this.#partialLine = (lines.at(-1) ?? "").length < lineCharsMax ? (lines.pop() ?? "") : "";

@@ -9,6 +9,7 @@ const timeChars = "2026-11-21T12:01:07.250Z".length;
 const streamChars = "stdout".length;
 
 export class SearchOutput {
+  hasPrinted = false;
   readonly #shell: Shell;
   readonly #isJson: boolean;
   readonly #hasTimes: boolean;
@@ -23,6 +24,7 @@ export class SearchOutput {
   }
 
   async print(lines: readonly ShownLine[]): Promise<void> {
+    this.hasPrinted ||= lines.length > 0;
     const untimed = this.#hasNotedUntimed ? undefined : lines.find(({ stream }) => stream === null);
     if (untimed !== undefined) {
       this.#hasNotedUntimed = true;

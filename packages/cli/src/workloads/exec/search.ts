@@ -12,6 +12,7 @@ import type { StaleReads } from "../../base/context/stale-reads.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { formatEmptyLog } from "./empty-log.ts";
 import { parseTarget } from "./instances.ts";
 import { printKeptLines } from "./kept-lines.ts";
 import { NodeSearch, type SearchTarget, type ShownLine } from "./node-search.ts";
@@ -42,10 +43,12 @@ export async function search(
   if (!sources.exists && sources.nodes.length === 0)
     throw new Failure(exit.notFound, `there is no ${isApplication ? "application" : "workload"} ${name}`, "aether app list");
   if (!sources.isComplete) shell.err("note: a node has not answered in time; logs of earlier releases may be missing\n");
-  const run = new SearchRun({ context, shell, name, request, isStale: api.isStale }, new SearchOutput(call, shell, api.isStale));
+  const output = new SearchOutput(call, shell, api.isStale);
+  const run = new SearchRun({ context, shell, name, request, isStale: api.isStale }, output);
   try {
     await run.printStored(sources);
     if (request.follow) await run.follow(sources, () => readSources(false));
+    else if (!output.hasPrinted) shell.err(formatEmptyLog(call));
   } finally {
     run.abort();
   }
