@@ -17,6 +17,7 @@ export function formatWhy(why: Why, paint: Paint): readonly string[] {
   const line = (start: string, link: Link): string => `${start}${printable(link.text)}${stamp(link)}`;
   const section = (title: string, links: readonly Link[]) =>
     links.length === 0 ? [] : [title, ...links.map((link) => line("  ", link))];
+  const coincidencesTitle = cause === "none" ? "in the last hour:" : "at about the same time, but not shown to be the cause:";
   const unread =
     readFrom === null
       ? ""
@@ -26,7 +27,7 @@ export function formatWhy(why: Why, paint: Paint): readonly string[] {
     ...(cause === "unknown" ? [`  the cause is unknown: the log shows no change that explains it${unread}`] : []),
     ...(certainty === "likely" ? ["  the cause is likely, not proven"] : []),
     ...formatLastLines(why.lastLines ?? undefined),
-    ...section(cause === "none" ? "in the last hour:" : "at about the same time, but not shown to be the cause:", coincidences),
+    ...(certainty === "proven" ? [] : section(coincidencesTitle, coincidences)),
     ...section("also:", others),
     ...(note === undefined ? [] : [`note: ${printable(note)}`]),
     ...(undo === null ? [] : [`undo: ${printable(undo)}`]),
