@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { exit, type Failure } from "../../base/terminal/failure.ts";
-import { followToConclusion, noteUncheckedServing, requireServing, type Following } from "./follow.ts";
+import { followToConclusion, noteUncheckedServing, omitStartFault, requireServing, type Following } from "./follow.ts";
 
 const completed = {
   id: "web.4",
@@ -69,14 +69,23 @@ it("a release that fails its visitors ends without its address, and with the way
   });
 });
 
-it("a rollback says that the earlier release serves again, but only if it does", async () => {
+it("a rollback says that the earlier release serves, but only if it does", async () => {
   const rolledBack = { ...completed, state: "rolled-back" };
   expect(await deploy(rolledBack, running)).toMatchObject({
-    message: "release 4 of web was rolled back\nrelease 2 of notes/web serves again",
+    message: "release 4 of web was rolled back\nrelease 2 of notes/web serves",
   });
   expect(await deploy(rolledBack, { ...running, state: "degraded" })).toMatchObject({
     message: "release 4 of web was rolled back",
   });
+});
+
+it("the log lines below a verdict do not repeat why an instance could not be started", () => {
+  const cause = "crun: executable file `/app/wbe` not found in $PATH: No such file or directory";
+  const lines = ["  | pulled", `  | Error: unable to start container 0eb1: ${cause}`];
+  expect(omitStartFault(lines, `web-r3.0 could not be started: podman cannot start a container: ${cause}`)).toEqual([
+    "  | pulled",
+  ]);
+  expect(omitStartFault(lines, "web-r3.0 crashed twice: exit code 1")).toEqual(lines);
 });
 
 it("only a deployment that is not waited for tells how to learn whether it serves", () => {

@@ -247,7 +247,7 @@ async function describeRestored({ api }: Connection, deployment: DeploymentShown
   if (deployment.state !== "rolled-back" || deployment.from === null) return [];
   const service = await orNull(readService(api, deployment.service));
   if (service?.state !== "running" || service.release !== deployment.from || service.ready === 0) return [];
-  return [`release ${deployment.from} of ${service.fullName ?? service.name} serves again`];
+  return [`release ${deployment.from} of ${service.fullName ?? service.name} serves`];
 }
 
 /** The last log lines of the instance for which the deployment has failed. */
@@ -258,7 +258,13 @@ async function lastLines(connection: Connection, deployment: DeploymentShown): P
     job === undefined
       ? [...instances, ...earlier].find(({ placement }) => placement === (failedPlacement ?? deployment.lastLines?.placement))
       : instances.find(({ state, restarts }) => state === "failed" || restarts > 0);
-  return culprit === undefined ? [] : await logTail(connection, culprit);
+  return culprit === undefined ? [] : omitStartFault(await logTail(connection, culprit), deployment.reason);
+}
+
+/** A runtime that cannot start an instance writes why into its log. The verdict above these lines has said that. */
+export function omitStartFault(lines: readonly string[], reason: string): readonly string[] {
+  const cause = /could not be started: (?:\w+ cannot start a container: )?(?<cause>.+)/.exec(reason)?.groups?.["cause"];
+  return cause === undefined ? lines : lines.filter((line) => !line.includes(cause));
 }
 
 export async function followToConclusion(
