@@ -181,8 +181,9 @@ export function follow(
   let own: Shown | undefined;
   const show = (text: string): void =>
     shell.err(shell.errIsTerminal ? `\r\u001B[2K${text.slice(0, shell.columns - 1)}` : `${text}\n`);
-  // The last line of a log may be about a part that has ended, so it is not repeated.
-  const remind = (waited: string): void => show(`${shell.errIsTerminal ? last : "still waiting"} (${waited})`);
+  // The last line of a log may be about a part that has ended, so it is not repeated. A log gets the time of the whole command.
+  const remind = (waited: string): void =>
+    show(shell.errIsTerminal ? `${last} (${waited})` : `still waiting (${Math.round(performance.now() / 1_000)} s in all)`);
   return {
     inform: (text) => {
       reports += 1;

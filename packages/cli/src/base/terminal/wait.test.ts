@@ -30,7 +30,7 @@ function followWait(shell: Shell, seconds: number) {
 it.for([
   [1.5, ""],
   [4, "waiting until n2 is on duty: it joins\n"],
-  [9, "waiting until n2 is on duty: it joins\nstill waiting (5 s so far)\n"],
+  [9, "waiting until n2 is on duty: it joins\nstill waiting (7 s in all)\n"],
 ] as const)("a wait of %s s says what it waits for, unless it is short", async ([seconds, line]) => {
   expect(await printedBy(() => waitSeconds(seconds))).toBe(line);
 });
@@ -46,7 +46,7 @@ it("a wait adds nothing to the progress that its command shows", async () => {
 
 it("progress that does not change gets a line in a log every few seconds, and a count of seconds on a terminal", async () => {
   expect(await printedBy((shell) => followWait(shell, 12))).toBe(
-    "it joins\nstill waiting (5 s so far)\nstill waiting (10 s so far)\n",
+    "it joins\nstill waiting (5 s in all)\nstill waiting (10 s in all)\n",
   );
   const drawn = await printedBy((shell) => followWait(shell, 3.5), true);
   expect(drawn.split("\r\u001B[2K")).toEqual(["", "it joins", "it joins (2 s so far)", "it joins (3 s so far)", ""]);
@@ -54,7 +54,7 @@ it("progress that does not change gets a line in a log every few seconds, and a 
 
 it.for([
   [1.5, ""],
-  [8, "waiting for alpha\nstill waiting (5 s so far)\n"],
+  [8, "waiting for alpha\nstill waiting (7 s in all)\n"],
 ] as const)("one request of %s s says what it waits for, unless it is short", async ([seconds, printed]) => {
   expect(await printedBy((shell) => noteIfSlow(shell, "waiting for alpha", work(seconds)))).toBe(printed);
 });

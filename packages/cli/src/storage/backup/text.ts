@@ -65,7 +65,8 @@ export function activityText({ state, cancelling, waiting, progress, node, outco
   if (waiting !== null) return `waits: ${waiting}`;
   if (cancelling) return "being cancelled";
   if (state === "swapping") return `${node} swaps the data`;
-  if (progress === null) return state;
+  if (progress === null && state === "running") return `${node} works on it`;
+  if (progress === null) return state === "staged" ? "the restored data is ready to be put in place" : state;
   const { step, doneBytes = 0, totalBytes = 0 } = progress;
   const total = totalBytes > 0 ? ` of ${bytesText(totalBytes)}` : "";
   // A program's first bytes are its own files and messages, and would read as the size of the data.
