@@ -27,8 +27,8 @@ it("a plan names changed fields in words, and no strategy of one step", () => {
 });
 
 it.for([
-  [["environment", "version", "PGPASSWORD"], "version, environment.PGPASSWORD"],
-  [["environment", "port"], "environment, port"],
+  [["environment", "version", "environment.PGPASSWORD"], "version, environment.PGPASSWORD"],
+  [["environment", "environment.port", "DB_PASS"], "environment.port, DB_PASS"],
 ] as const)("a plan names a changed variable as one change: %j", ([changes, text]) => {
   const web = {
     name: "web",

@@ -81,7 +81,7 @@ function servicePlanText(service: ServicePlan, verb: string): string {
   const name = nameInApplication(service);
   const release = `release ${splitEnding(service.deployment ?? "").ending.slice(1)}`;
   const size = instancesText(service);
-  const changed = changes.length === 0 ? "" : `; changed: ${qualifyVariables(changes).map(fieldText).join(", ")}`;
+  const changed = changes.length === 0 ? "" : `; changed: ${withoutParents(changes).map(fieldText).join(", ")}`;
   switch (action) {
     case "none":
       return `${name} needs no new release; it has ${size}`;
@@ -101,13 +101,9 @@ function servicePlanText(service: ServicePlan, verb: string): string {
   }
 }
 
-/** A plan lists the fields, such as `environment`, and after them the variables. People read one change: `environment.NAME`. */
-function qualifyVariables(changes: readonly string[]): readonly string[] {
-  const firstVariable = changes.findIndex((change) => !/^[a-z][A-Za-z]*$/.test(change));
-  if (firstVariable === -1 || !changes.includes("environment")) return changes;
-  const fields = changes.slice(0, firstVariable).filter((field) => field !== "environment");
-  return [...fields, ...changes.slice(firstVariable).map((variable) => `environment.${variable}`)];
-}
+/** `environment.NAME` says all that `environment` does. */
+const withoutParents = (changes: readonly string[]): readonly string[] =>
+  changes.filter((change) => !changes.some((other) => other.startsWith(`${change}.`)));
 
 /** A stored field in words: "memory limit" for `memoryLimitBytes`. The name of a changed variable stays as it is. */
 function fieldText(field: string): string {

@@ -1,10 +1,10 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { ServiceRelease } from "./release.ts";
 
-/** The fields in which two releases differ, and then the names of the variables that do. */
+/** The fields in which two releases differ, and then the variables that do, each as `environment.NAME`. */
 export function changedFields(from: ServiceRelease, to: ServiceRelease): readonly string[] {
   const variables = changedKeys(from.spec.template.environment, to.spec.template.environment);
-  return [...changedKeys(flattenRelease(from), flattenRelease(to)), ...variables];
+  return [...changedKeys(flattenRelease(from), flattenRelease(to)), ...variables.map((name) => `environment.${name}`)];
 }
 
 function changedKeys(before: Readonly<Record<string, unknown>>, after: Readonly<Record<string, unknown>>): readonly string[] {

@@ -11,7 +11,9 @@ it("a plan names the variable that changes, and a rollback the release that it b
   const site = new Site();
   await site.deploy(withGreeting("hello"));
   await site.pass(120_000);
-  expect((await site.deploy(withGreeting("goodbye"))).services).toMatchObject([{ changes: ["environment", "GREETING"] }]);
+  expect((await site.deploy(withGreeting("goodbye"))).services).toMatchObject([
+    { changes: ["environment", "environment.GREETING"] },
+  ]);
   await site.pass(120_000);
   await site.order("RevertService", "web");
   expect(site.deployment("web.3")).toMatchObject({ cause: "rollback", returnsTo: 1 });

@@ -31,7 +31,7 @@ describe("deploying", () => {
     const entries = site.entries.length;
     expect((await site.deploy(serviceText(1))).services).toMatchObject([{ action: "none" }]);
     expect((await site.deploy(serviceText(2), "canary", { dryRun: true })).services).toMatchObject([
-      { action: "release", changes: ["environment", "RELEASE"] },
+      { action: "release", changes: ["environment", "environment.RELEASE"] },
     ]);
     expect(site.entries).toHaveLength(entries);
     await site.deploy(serviceText(1).replace("web.example", "www.example"));
