@@ -166,6 +166,12 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     expect(await sh("aether logs count --follow --limit 2")).toBe("4\n5\n");
   });
 
+  it("logs says that a log is empty, and adds nothing to one that is not", async () => {
+    await run("silent", "true", 'type = "job"');
+    expect(await operator.run("logs", "silent")).toMatchObject({ code: 0, stdout: "", stderr: "silent has printed nothing\n" });
+    expect(await operator.run("logs", "web")).toMatchObject({ code: 0, stderr: "" });
+  });
+
   it("cp reaches the volume of a job that has ended, and nothing beside it", async () => {
     await run("dump", "echo rows > dumps/db.sql", 'type = "job"\nvolumes = [{ name = "dumps", path = "dumps", size = "1MiB" }]');
     expect(
