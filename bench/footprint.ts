@@ -46,8 +46,8 @@ export async function guardNewLeader(
   // One more collection, which an observer that works must count.
   await inspector.heapBytes().then(() => pause(200));
   return [
-    // A twentieth above the 41.0 MiB that were measured.
-    atMost("code", 43, "MiB of heap and source in a new leader", bytes / MiB),
+    // A twentieth above the 45.7 MiB that were measured.
+    atMost("code", 48, "MiB of heap and source in a new leader", bytes / MiB),
     atMost(
       "buffers",
       8,

@@ -13,9 +13,8 @@ import { embedPrograms } from "../../packages/node/src/base/build/embed-programs
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
-import { splitDaemon } from "./daemon-parts.ts";
 import { mcpEffect } from "./mcp-effect.ts";
-import { packText } from "./packed.ts";
+import { packedUndici, packText } from "./packed.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
@@ -96,7 +95,7 @@ async function bundle(names: readonly string[], folder: string, options: BuildOp
   const made = await build({
     ...shared,
     ...options,
-    plugins: [...(options.plugins ?? []), embedPrograms],
+    plugins: [embedPrograms, ...(options.plugins ?? [])],
     entryPoints: names.map((name) => at(`${folder}/src/${name}.ts`)),
     outdir: at(`${folder}/dist`),
     sourcemap: "external",
@@ -148,17 +147,8 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
   }
 }
 
-/** `name` and `startModules` are in packages/node/src. Returns the metafile of the sources. */
-async function bundleDaemon(name: string, startModules: readonly string[], plugins: readonly Plugin[]): Promise<Metafile> {
-  const inSources = (file: string): string => at(`packages/node/src/${file}`);
-  const { metafile, plugin } = await splitDaemon(inSources(`${name}.ts`), startModules.map(inSources), {
-    ...shared,
-    plugins: [embedPrograms, requireBuiltins, ...plugins],
-  });
-  // A quarter of the source would be whitespace. Names stay, for stack traces. Node prints a whole line with an uncaught error.
-  await bundle([name], "packages/node", { minifyWhitespace: true, lineLimit: 10_000, plugins: [plugin] });
-  return metafile;
-}
+/** A daemon keeps its source in memory, of which a quarter would be whitespace. Names stay, for stack traces. */
+const resident: BuildOptions = { minifyWhitespace: true };
 
 /** A daemon carries such a program as a text, and so parses none of it itself. The module `filter` exports the text as `name`. */
 async function carriedProgram(entry: string, filter: RegExp, name: string) {
@@ -192,12 +182,21 @@ const metafiles = [
     chunkNames: "parts/[name]-[hash]",
     plugins: [commonChunk, mcpEffect, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
   }),
-  await bundleDaemon(
-    "aetherd",
-    ["daemon/main.ts", "daemon/run.ts"],
-    [composeConverter.plugin, hashThread.plugin, embedApiDocument, embedPage(/dashboard-page\/bundle\.ts$/, page)],
-  ),
-  await bundleDaemon("daemon/aetherd-agent", ["daemon/agent-main.ts"], [hashThread.plugin]),
+  await bundle(["aetherd"], "packages/node", {
+    ...resident,
+    plugins: [
+      requireBuiltins,
+      composeConverter.plugin,
+      hashThread.plugin,
+      packedUndici,
+      embedApiDocument,
+      embedPage(/dashboard-page\/bundle\.ts$/, page),
+    ],
+  }),
+  await bundle(["daemon/aetherd-agent"], "packages/node", {
+    ...resident,
+    plugins: [requireBuiltins, hashThread.plugin, packedUndici],
+  }),
   await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
   composeConverter.metafile!,
   hashThread.metafile!,

@@ -42,10 +42,10 @@ it("the bundle makes a node of a machine that has nothing of ours", async () => 
     const machine = room.machines.get("srv-1");
     const log = readFileSync(machine?.logFile ?? "", "utf8");
     expect(log).toContain("listening");
-    // A daemon keeps its source in memory. So an agent's holds nothing of a member, and what is loaded on demand is compressed.
+    // A daemon keeps its source in memory. So an agent's holds nothing of a member, and a member's has its rare parts compressed.
     const bytesOf = (name: string): number => statSync(join(machine?.root ?? "", "opt/aether", name)).size;
-    expect(bytesOf("aetherd-agent.js")).toBeLessThan(2_400_000);
-    expect(bytesOf("aetherd.js")).toBeLessThan(9_900_000);
+    expect(bytesOf("aetherd-agent.js")).toBeLessThan(3_550_000);
+    expect(bytesOf("aetherd.js")).toBeLessThan(12_700_000);
     expect(realpathSync(`/proc/${machine?.pid}/exe`)).toBe(join(realpathSync(machine?.root ?? ""), "opt/aether/bin/node"));
   } finally {
     await room.close();
