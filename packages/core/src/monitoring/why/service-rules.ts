@@ -1,9 +1,8 @@
 /** What can be wrong with a service of an application: its orders, its instances, the way to it, and its deployments. */
 import { ServiceOrderBegun, ServiceOrderQueued, ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { ServiceSlotsStopped } from "../../delivery/application/events.ts";
-import { uncheckedText } from "../../delivery/application/candidate-health.ts";
 import { quoteNode } from "../../storage/volume/lacks.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { instanceOf, placements } from "../../workloads/placement/state.ts";
 import { findDeploymentLines } from "../../delivery/application/failure.ts";
 import { findCancellingJob, findJobGate } from "../../delivery/application/job-gate.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
@@ -175,7 +174,7 @@ export function explainTakenBack(deployment: Deployment, inquiry: Inquiry): Expl
   if (isTakenAlong(row.reason) && sibling !== undefined) return because(symptom, explainTakenBack(sibling, inquiry));
   const isForNeed = row.reason.includes("it waits for a healthy instance");
   const [need] = isForNeed ? listUnmetNeeds(row.release.spec.template, [], inquiry) : [];
-  const failure = row.reason.endsWith(uncheckedText) ? findLastFailure(deployment, turn.at, inquiry) : undefined;
+  const failure = findLastFailure(deployment, turn.at, inquiry);
   const release = asEvidence(describeRelease(inquiry, deployment));
   const words = [row.reason, failure?.text, ...(lastLines?.lines ?? [])].join("\n");
   const lastStep = row.timeline.findLast(({ at }) => at < turn.at) ?? turn;
@@ -202,10 +201,15 @@ function findLastGoodStart({ id, row }: Deployment, { world }: Inquiry): number 
 
 /** An instance that has just been restarted says nothing of what was wrong before. The log has it. */
 function findLastFailure({ id, row }: Deployment, untilAt: number, { world, history }: Inquiry): Link | undefined {
-  const report = history
+  const { failedPlacement } = row;
+  const failed = failedPlacement === undefined ? undefined : instanceOf(failedPlacement);
+  const reports = history
     .of(workTopic(workloadName(serviceOf(id), row.release)), PlacementReported)
-    .filter(({ at, event }) => at >= row.requestedAt && at <= untilAt && row.reason.startsWith(event.id.replace(/\.[^.]+$/, " ")))
-    .find(({ event: { state } }) => isFailure(state) && state.message !== "");
+    .filter(({ at, event }) => at >= row.requestedAt && at <= untilAt && instanceOf(event.id) === failed);
+  // The deployment's reason already quotes a last report that has a message.
+  const last = reports.find(({ event }) => event.id === failedPlacement)?.event.state;
+  if (last?.phase !== "running" || last.message !== "") return undefined;
+  const report = reports.find(({ event: { state } }) => isFailure(state) && state.message !== "");
   if (report === undefined) return undefined;
   const message = report.event.state.message.replace(/; it restarts after .*/, "");
   const placement = world.get(placements, report.event.id)?.row;
