@@ -6,7 +6,7 @@ const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 it("output becomes one short line of plain text", () => {
   expect(redactedExcerpt("\u001B[31mno\u001B[0m\r\n\tdata\u202Ebase\0", [])).toBe("no database");
-  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [])).toBe(`a${"x".repeat(199)}…`);
+  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [])).toBe(`a${"x".repeat(79)}…${"x".repeat(119)}z`);
 });
 
 it.each([
@@ -36,6 +36,8 @@ it("a very short value is hidden as a word, and leaves other words whole", () =>
   expect(redactedExcerpt("mysql -proot", ["root"])).toBe("mysql -p***");
 });
 
-it("a secret that the cut divides is hidden", () => {
-  expect(redactedExcerpt(`${"-".repeat(197)}${secret}`, [secret])).toBe(`${"-".repeat(197)}***…`);
+it("a secret that a cut divides is hidden", () => {
+  const head = "-".repeat(77);
+  const tail = "-".repeat(117);
+  expect(redactedExcerpt(`${head}${secret} ${secret}${tail}`, [secret])).toBe(`${head}***…***${tail}`);
 });

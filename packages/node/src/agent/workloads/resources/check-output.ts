@@ -1,21 +1,31 @@
 /** What a failed check or program has printed, made fit for the replicated log: short lines of plain text without the task's secrets. */
 import { stripVTControlCharacters } from "node:util";
 
-const shownCharsMax = 200;
+const shownHeadChars = 80;
+const shownTailChars = 120;
 /** Programs cut, wrap and quote values, so every piece of this length is hidden. A shorter secret is hidden where it stands whole. */
 const pieceChars = 8;
 /** Settings such as `1` or `db` are secrets too. A shorter one than this is hidden only as a word, or it would shred addresses and names. */
 const inWordCharsMin = 4;
 const wordPattern = /[\p{L}\p{N}]+(?:[._-][\p{L}\p{N}]+)*/gu;
 
-/** The beginning, since programs name the error first, and add its place and hints after it. */
+/** The beginning and the end. Most programs name the error first, and a Python traceback names it last. */
 export function redactedExcerpt(output: string, secrets: readonly string[]): string {
   const whole = plain(output);
-  // The margin lets a secret be recognised that the cut divides.
-  const text = whole.slice(0, shownCharsMax + pieceChars);
+  if (whole.length <= shownHeadChars + shownTailChars) return redactedSlice(whole, 0, whole.length, secrets);
+  const head = redactedSlice(whole, 0, shownHeadChars, secrets);
+  return `${head}…${redactedSlice(whole, whole.length - shownTailChars, whole.length, secrets)}`;
+}
+
+function redactedSlice(whole: string, start: number, end: number, secrets: readonly string[]): string {
+  // The margins let a secret be recognised that a cut divides.
+  const from = Math.max(0, start - pieceChars);
+  const text = whole.slice(from, end + pieceChars);
   const marked = [...hiddenIn([text], secrets)].map((isHidden, at) => (isHidden === 1 ? "\0" : text[at])).join("");
-  const shown = marked.slice(0, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
-  return whole.length <= shownCharsMax ? shown : `${shown}…`;
+  return marked
+    .slice(start - from, end - from)
+    .replaceAll(/\0+/g, "***")
+    .toWellFormed();
 }
 
 /** Each line has at most `charsMax` characters, and empty ones are left out. A secret is also recognised where a line break divides it. */

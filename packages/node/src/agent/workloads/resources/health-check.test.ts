@@ -21,13 +21,13 @@ it.each([
   );
 });
 
-it("a failed command is quoted from its beginning, in one line and without secrets", async () => {
-  const errors = `ERROR:  relation "notes" does not exist\nLINE 1: select hunter2\n     ^\n${"more\n".repeat(2_000)}`;
+it("a failed command is quoted from its beginning and its end, in one line and without secrets", async () => {
+  const errors = `ERROR:  relation "notes" does not exist\nLINE 1: select hunter2\n     ^\n${"more\n".repeat(2_000)}KeyError: hunter2\n`;
   const streams = { stdin: new PassThrough(), stdout: Readable.from([]), stderr: Readable.from([errors]) };
   const exec = async () => ({ ...streams, exited: Promise.resolve(1) }) as unknown as Execution;
   const task = { template: { health: { type: "exec" } } } as unknown as Task;
   const secrets = { of: () => Promise.reject(new Error("not read")), valuesOf: async () => ["hunter2"] };
   await expect(checkHealth(task, exec, new AbortController().signal, "health", secrets)).rejects.toThrow(
-    /^the command exited with code 1: ERROR: relation "notes" does not exist LINE 1: select \*{3} \^ more.{100,140}…$/,
+    /^the command exited with code 1: ERROR: relation "notes" does not exist LINE 1: select \*{3} \^ more.*….{90,110} KeyError: \*{3}$/,
   );
 });

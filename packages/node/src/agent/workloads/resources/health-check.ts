@@ -106,12 +106,14 @@ async function ask(
   request.once("socket", (socket) => socket.once("connect", onConnect));
   const [response] = (await once(request, "response")) as [IncomingMessage];
   const { statusCode = 0 } = response;
+  const isHtml = response.headers["content-type"]?.startsWith("text/html") === true;
+  // The end of a long page may begin within a script, and would then pass for text.
+  const shorten = isHtml ? (text: string) => text.slice(0, keptCharsMax) : keepEnds;
   let body = "";
-  response.setEncoding("utf8").on("data", (chunk: string) => (body += chunk.slice(0, keptCharsMax - body.length)));
+  response.setEncoding("utf8").on("data", (chunk: string) => (body = shorten(body + chunk)));
   // Servers log an error when the client hangs up in mid-answer.
   await once(response, "end");
   if (statusCode >= 200 && statusCode < 400) return undefined;
-  const isHtml = response.headers["content-type"]?.startsWith("text/html") === true;
   // Of an HTML page, keep only the text.
   const output = isHtml ? body.replaceAll(/<(style|script)\b[^]*?(?:<\/\1>|$)|<[^<>]*>/gi, " ") : body;
   // Viewers read the reason, and not the path.
@@ -127,17 +129,20 @@ async function resolveHeaders(task: Task, check: Check, secrets: Secrets | undef
   return headers;
 }
 
-/** The output of a failure is the beginning of standard error, or of standard output if that is empty. */
+/** The output of a failure is standard error, or of standard output if that is empty. */
 async function runCommand(execution: Execution, signal: AbortSignal): Promise<Failure> {
   const listener = addAbortListener(signal, () => execution.kill());
   execution.stdin.end();
   const outputs = [execution.stderr, execution.stdout];
   const printed = ["", ""];
   for (const [at, output] of outputs.entries())
-    output.setEncoding("utf8").on("data", (chunk: string) => (printed[at] = `${printed[at]}${chunk}`.slice(0, keptCharsMax)));
+    output.setEncoding("utf8").on("data", (chunk: string) => (printed[at] = keepEnds(`${printed[at]}${chunk}`)));
   const code = await execution.exited.finally(() => listener[Symbol.dispose]());
   if (code === 0) return undefined;
   await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(lastOutputMs)]);
   const text = printed.map((each) => each.trim()).find((each) => each !== "") ?? "";
   return { reason: `the command exited with code ${code}`, output: text };
 }
+
+const keepEnds = (text: string): string =>
+  text.length <= keptCharsMax ? text : `${text.slice(0, keptCharsMax / 2)}…${text.slice(-keptCharsMax / 2)}`;
