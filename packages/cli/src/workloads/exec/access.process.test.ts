@@ -168,7 +168,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
 
   it("logs says that a log is empty, and adds nothing to one that is not", async () => {
     await run("silent", "true", 'type = "job"');
-    expect(await operator.run("logs", "silent")).toMatchObject({ code: 0, stdout: "", stderr: "silent has printed nothing\n" });
+    expect(await operator.run("logs", "silent")).toMatchObject({ code: 0, stdout: "", stderr: "the log of silent is empty\n" });
     expect(await operator.run("logs", "web")).toMatchObject({ code: 0, stderr: "" });
   });
 

@@ -9,5 +9,6 @@ export function formatEmptyLog(call: Invocation): string {
   const subject = printable(name.replace(/\/$/, ""));
   const isPart = given !== undefined || ["since", "until", "grep"].some((flag) => call.text(flag) !== undefined);
   if (isPart || call.switched("previous")) return `the chosen part of the log of ${subject} has no line\n`;
-  return `${subject} has printed nothing\n`;
+  // Retention may have deleted what it has printed.
+  return `the log of ${subject} is empty\n`;
 }
