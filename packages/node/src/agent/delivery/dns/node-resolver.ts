@@ -7,7 +7,8 @@ import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs"
 import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
-import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
+import { fileMountLines } from "../../workloads/runtime/mount-table.ts";
+import { remount } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -205,7 +206,7 @@ export class NodeResolver {
     if (scope !== undefined) this.#scopeFiles.set(host, new Set(this.#scopeFiles.get(host)).add(fileName));
     const files = this.#writeFiles(fileName, nameservers);
     this.#canMount ??= failureMessage(
-      runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", strictMountLines(files).join("\n")]),
+      runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", fileMountLines(files).join("\n")]),
     ).then((why) => {
       if (why !== null) this.#options.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
       return why === null;

@@ -63,6 +63,16 @@ describe.skipIf(!canMount)("a table of mounts", () => {
     expect(readMarks(optionalMountLines(task, mounts), [sound]).stdout).toBe("a");
   });
 
+  it("leaves no mount point behind if the cover above it has failed", () => {
+    const task = newTask();
+    const { source, target } = bindOf(task, "a");
+    const cover: Mount = { source: { type: "tmpfs" }, target, options: ["nonesuch"] };
+    const below = { source, target: join(target, "volume-data"), options: ["rbind", "X-mount.mkdir"] };
+    expect(readMarks(requiredMountLines(task, [cover, below]), [below]).status).toBe(32);
+    expect(readdirSync(target)).toEqual([]);
+    expect(readdirSync(source)).toEqual(["mark"]);
+  });
+
   it("fails if mount has not come to its end", () => {
     const task = newTask();
     const mounts = [bindOf(task, "a"), bindOf(task, "b")];

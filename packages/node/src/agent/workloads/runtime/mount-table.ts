@@ -11,6 +11,7 @@ import { makeRunFolder, runPath } from "./launcher.ts";
 import type { Task } from "./runtime.ts";
 
 type Place = Pick<Task, "folder">;
+type Files = Readonly<Record<string, string>>;
 
 export interface Mount {
   /** The path to bind, or a new file system. */
@@ -28,15 +29,28 @@ export interface Mount {
 export type MountStep = Mount | string;
 
 /** `files` has, for each path, the file to mount over it. */
-export const listFileMounts = (files: Readonly<Record<string, string>> = {}): readonly Mount[] =>
+export const listFileMounts = (files: Files = {}): readonly (Mount & { readonly source: string })[] =>
   Object.entries(files).map(([target, source]) => ({ source, target, options: ["bind", "ro"] }));
+
+/** One command for each file. They need no run folder. */
+export const fileMountLines = (files?: Files): readonly string[] =>
+  listFileMounts(files).map((mount) => formatCommand("none", mount.source, mount));
 
 /** Commands for `sh -e` that take the steps in their order, and fail unless all have succeeded. */
 export function requiredMountLines(task: Place, steps: readonly MountStep[]): readonly string[] {
   const table = writeTable(task, steps);
   if (table === null) return steps.map((step) => (typeof step === "string" ? step : formatMountCommand(task, step)));
   // mount(8) also reports success if it gives up between two entries, as when it cannot read the present mounts.
-  return [mountAll(table), `[ -c ${quoted(table)} ] || { echo "aether: mount has left out mounts" >&2; exit 32; }`];
+  const check = `[ -c ${quoted(table)} ] || { echo "aether: mount has left out mounts" >&2; exit 32; }`;
+  return [mountAll(table) + formatCleanup(steps), check];
+}
+
+/** mount(8) goes on after a failed entry. If that was to cover a folder, the mount points below it are then made on the node. */
+function formatCleanup(steps: readonly MountStep[]): string {
+  const made = steps.flatMap((step) => (typeof step !== "string" && step.options.includes("X-mount.mkdir") ? step.target : []));
+  if (made.length === 0) return "";
+  const points = made.map(quoted).join(" ");
+  return ` || { /bin/umount -n --lazy ${points} 2>/dev/null || :; /bin/rmdir ${points} 2>/dev/null || :; exit 32; }`;
 }
 
 /** Commands that try each mount, and ignore failures. */
@@ -82,9 +96,12 @@ function formatEntry(task: Place, mount: Mount): string {
 
 export function formatMountCommand(task: Place, mount: Mount): string {
   const { source, type } = describeSource(task, mount);
-  const command = `/bin/mount -n -t ${type} -o ${mount.options.join(",")} ${quoted(source)} ${quoted(mount.target)}`;
+  const command = formatCommand(type, source, mount);
   return mount.ifPresent === true ? `[ ! -d ${quoted(mount.target)} ] || ${command}` : command;
 }
+
+const formatCommand = (type: string, source: string, { options, target }: Mount): string =>
+  `/bin/mount -n -t ${type} -o ${options.join(",")} ${quoted(source)} ${quoted(target)}`;
 
 /** A new file system is named after the task, so that a table does not take one of the node's for it. */
 const describeSource = (task: Place, { source }: Mount) =>

@@ -2,25 +2,19 @@
 import { readlinkSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { basename } from "node:path";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { behindPassage, passageOf } from "./confinement.ts";
-import type { Task, TaskResolver } from "./runtime.ts";
+import { fileMountLines } from "./mount-table.ts";
+import type { Task } from "./runtime.ts";
 import { runTool } from "./tool.ts";
-
-/** Mount commands for a start, which ignore failures. If the node's file is missing at this moment, the program starts with what the node has. */
-const mountLines = (files: TaskResolver["files"] = {}): readonly string[] =>
-  strictMountLines(files).map((line) => `${line} || :`);
-
-export const strictMountLines = (files: TaskResolver["files"]): readonly string[] =>
-  Object.entries(files).map(([path, source]) => `/bin/mount -n --bind -o ro ${quoted(source)} ${quoted(path)}`);
 
 /**
  * Wraps a command that runs as the agent's user. Programs have absolute paths, because PATH may be the workload's. Without root it takes a user
  * namespace, in which it keeps its user.
  */
 export function withResolver({ resolver }: Pick<Task, "resolver">, command: readonly string[]): readonly string[] {
-  const mounts = mountLines(resolver?.files);
+  // If the node's file is missing at this moment, the program starts with what the node has.
+  const mounts = fileMountLines(resolver?.files).map((line) => `${line} || :`);
   if (mounts.length === 0) return command;
   const isRoot = process.getuid?.() === 0;
   return [
@@ -61,7 +55,7 @@ export async function remount(
     if (readlinkSync(held) === readlinkSync("/proc/self/ns/mnt")) return;
     const isDataDirHidden = mounted.includes(` ${passageOf({ folder })} `);
     const files = lost.map(([path, source]) => [path, isDataDirHidden ? behindPassage({ folder }, source) : source] as const);
-    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", strictMountLines(Object.fromEntries(files)).join("\n")]);
+    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", fileMountLines(Object.fromEntries(files)).join("\n")]);
   } finally {
     await namespace.close();
   }
