@@ -4,7 +4,7 @@ import type { Table, World } from "../../kernel/world.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { backupsListedMax } from "../job/limits.ts";
 import type { Backup, Snapshot } from "../job/shapes.ts";
-import { parentOf, volumeJobs } from "../job/state.ts";
+import { parentOf, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Next, VolumeBackupEvent } from "./events.ts";
@@ -92,11 +92,28 @@ export const isMadeHere = ({ bytes }: Backup): boolean => bytes !== null;
 
 /** The ids of the backups that an agent has made although their dump had failed. Only their jobs say so. */
 export function listIncompleteBackups(world: World, volume: string): ReadonlySet<string> {
+  const jobs = listJobsOfCatalog(world, volume);
+  return new Set(jobs.flatMap(({ row: { outcome } }) => (outcome.hookWarning === undefined ? [] : (outcome.backup?.id ?? []))));
+}
+
+/**
+ * The catalog's backups. One that has recorded no moment, as below level 9, has no write from after the end of its job. Once that job is
+ * forgotten, only its start is known.
+ */
+export function listDatedBackups(world: World, volume: string): readonly Backup[] {
+  const jobEnds = new Map(listJobsOfCatalog(world, volume).map(({ row }) => [row.outcome.backup?.id, row.endedAt]));
+  return catalogOf(world, volume).backups.map((backup) => {
+    const hasMoment = backup.capturedAt !== undefined || backup.database !== undefined;
+    const endedAt = jobEnds.get(backup.id) ?? null;
+    return hasMoment || endedAt === null ? backup : { ...backup, capturedAt: endedAt };
+  });
+}
+
+function listJobsOfCatalog(world: World, volume: string): readonly VolumeJob[] {
   // The backup of a machine is one job, which only its first disk lists.
   const machine = catalogOf(world, volume).backups.find((backup) => backup.machine !== undefined)?.machine;
   const ofMachine = machine === undefined ? [] : world.by(volumeJobs, "workload", parentOf(machine));
-  const jobs = [...world.by(volumeJobs, "volume", volume), ...ofMachine];
-  return new Set(jobs.flatMap(({ row: { outcome } }) => (outcome.hookWarning === undefined ? [] : (outcome.backup?.id ?? []))));
+  return [...world.by(volumeJobs, "volume", volume), ...ofMachine];
 }
 
 /** When the last complete backup was made. One from before the volume began is a deleted volume's, and does not count. */

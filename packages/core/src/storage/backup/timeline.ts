@@ -24,7 +24,7 @@ import { volumes } from "../volume/state.ts";
 import { findNewest } from "./newest.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 import { findEndOfService } from "./set-aside.ts";
-import { catalogOf, isOfWorkload, listIncompleteBackups, isMadeHere } from "./state.ts";
+import { catalogOf, isOfWorkload, listDatedBackups, listIncompleteBackups, isMadeHere } from "./state.ts";
 import { resolveBackupPolicy } from "./target.ts";
 
 const decisiveRestoresMax = 12;
@@ -37,7 +37,7 @@ export function listBackups(world: World, volume: string): readonly Backup[] {
   const isUnwanted = (backup: Backup): boolean =>
     incomplete.has(backup.id) && !restores.some(({ row: { task } }) => isFrom(task, backup) && !isPartial(task));
   const begunAt = world.get(volumes, volume)?.row.begunAt ?? -Infinity;
-  const backups = catalogOf(world, volume).backups.map((backup): Backup => ({
+  const backups = listDatedBackups(world, volume).map((backup): Backup => ({
     ...backup,
     ...(isUnwanted(backup) && { isIncomplete: true }),
     ...(backup.at < begunAt && { isOfDeletedVolume: true }),

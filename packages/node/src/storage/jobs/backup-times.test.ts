@@ -53,6 +53,12 @@ it("a backup of an earlier release gets its time from the next list of the repos
   expect(showCatalog(m.world, id).backups).toMatchObject([{ at: capturedAt, bytes: 1 }]);
 });
 
+it("until then it has the end of its job, so that no time chooses it for later writes", async () => {
+  const m = await running();
+  const lastWriteAt = await backUp(m, () => made);
+  expect(showCatalog(m.world, id).backups[0]?.at).toBeGreaterThan(lastWriteAt);
+});
+
 it("a cluster below level 9 stores no time of a capture", async () => {
   const m = await running();
   m.apply([FeatureLevelRaised.of("home", { from: 9, level: 8 })]);

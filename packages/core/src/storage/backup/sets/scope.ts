@@ -16,7 +16,7 @@ import type { Backup, SetLabel } from "../../job/shapes.ts";
 import { digestOfVolume } from "../../job/volume-digest.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
-import { catalogOf, listIncompleteBackups } from "../state.ts";
+import { catalogOf, listDatedBackups, listIncompleteBackups } from "../state.ts";
 import { hasNothingToBackUp, declarationOf, resolveBackupPolicy } from "../target.ts";
 import { remembersJobOfSet } from "./missed.ts";
 import { mayKeepWork } from "../../../workloads/placement/eligibility.ts";
@@ -197,7 +197,8 @@ export function listKnownSets(world: World, membership: Membership): readonly Kn
   // A new cluster cannot read the backups of a node that is away. That must not make all sets look incomplete.
   const absent = membership.absent.filter(({ volume }) => isRead(volume));
   const listBackups = (volume: string): readonly Backup[] => {
-    const { backups, foreign = [] } = catalogOf(world, volume);
+    const { foreign = [] } = catalogOf(world, volume);
+    const backups = listDatedBackups(world, volume);
     const incomplete = listIncompleteBackups(world, volume);
     return isRead(volume) ? [...foreign, ...backups.filter(({ id }) => !incomplete.has(id))] : [];
   };
