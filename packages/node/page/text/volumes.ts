@@ -1,7 +1,7 @@
 /** Volumes and their jobs in words. */
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { keptSnapshotPattern } from "@aether/core/internal/storage/job/limits";
-import type { Consistency, JobTask } from "@aether/core/internal/storage/job/shapes";
+import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Tone } from "./tones.ts";
 import { durationText, momentText, sizeText } from "./words.ts";
@@ -63,14 +63,6 @@ export function volumeState({ deleting, inUse, lost, replication, standalone }: 
   if (replication?.promoting === true) return ["promoting", "busy"];
   return inUse ? ["in use", "good"] : ["idle", "idle"];
 }
-
-export const consistencyText: Readonly<Record<Consistency, string>> = {
-  stopped: "no instance ran",
-  snapshot: "consistent",
-  frozen: "consistent, frozen",
-  hook: "live files, after the hook",
-  none: "live files",
-};
 
 export function taskText(task: JobTask): string {
   switch (task.kind) {

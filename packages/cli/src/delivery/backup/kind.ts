@@ -1,4 +1,5 @@
 /** An application or a service as the subject of backups and snapshots: the set of all its volumes. */
+import { consistencyText } from "@aether/core/internal/storage/backup/consistency-text";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -10,7 +11,6 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { findCause, readCatalog, requestJobs, timeName } from "../../storage/backup/api.ts";
 import { requireSnapshot } from "../../storage/backup/choose.ts";
 import type { Listing, Removal, Result, SubjectKind, Work } from "../../storage/backup/subject.ts";
-import { consistencyText } from "../../storage/backup/text.ts";
 import { bindVerbs } from "../../storage/backup/verbs.ts";
 import { formatWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
 import { manyJobs } from "../../storage/backup/work.ts";

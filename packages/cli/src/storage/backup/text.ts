@@ -1,19 +1,12 @@
 /** Backups and jobs in words. */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { consistencyText } from "@aether/core/internal/storage/backup/consistency-text";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
-import type { Backup, Consistency, Snapshot } from "@aether/core/internal/storage/job/shapes";
+import type { Backup, Snapshot } from "@aether/core/internal/storage/job/shapes";
 import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-
-export const consistencyText: Readonly<Record<Consistency, string>> = {
-  stopped: "no instance ran",
-  snapshot: "consistent",
-  frozen: "consistent, frozen",
-  hook: "live files, after the hook",
-  none: "live files",
-};
 
 export const backupText = (backup: Backup): string =>
   `${shownBackupId(backup)} of ${momentText(backup.at)} (${holdsText(backup)})`;

@@ -1,4 +1,5 @@
 /** One volume as the subject of backups and snapshots: a set of one. Its restores are in volume-restore.ts. */
+import { consistencyText } from "@aether/core/internal/storage/backup/consistency-text";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
@@ -8,7 +9,7 @@ import { requireSnapshot } from "./choose.ts";
 import { listFiles, printFiles } from "./files.ts";
 import { checkedPath } from "./stream.ts";
 import type { Listing, Removal, Row, SubjectKind, VolumeSubject, Work } from "./subject.ts";
-import { consistencyText, describeSnapshot, foreignText, holdsText, warningsOf } from "./text.ts";
+import { describeSnapshot, foreignText, holdsText, warningsOf } from "./text.ts";
 import { bindVerbs } from "./verbs.ts";
 import { chooseBackup, otherRestores, planRestore, planRevert, planUndo } from "./volume-restore.ts";
 import { formatWindow } from "./window-text.ts";

@@ -18,7 +18,7 @@ import { keptSnapshotName, ownSnapshotsMax, snapshotsMax } from "../job/limits.t
 import type { Outcome, Snapshot } from "../job/shapes.ts";
 import { replacedBy, replacesData, volumeJobs, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { describeVolume } from "../consent/volume.ts";
-import { formatDataOnDisk } from "../consent/text.ts";
+import { formatData } from "../consent/text.ts";
 import { volumes } from "../volume/state.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
@@ -78,7 +78,7 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
   return {
     ...(secrets.length > 0 && { secrets, secretsSetAt }),
     ...(excluded.length > 0 && { excluded }),
-    replaces: formatDataOnDisk(describeVolume(world, volume, "deleted")),
+    replaces: formatData(describeVolume(world, volume, "deleted"), { saysOnDisk: true }),
     ...(!staysThere && { staysOn: node }),
     whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,
   };

@@ -46,16 +46,12 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
   }
 }
 
-export function formatData(stake: VolumeAtStake): string {
-  const size = formatSize(stake);
-  return [stake.node === null ? size : `${size} on ${stake.node}`, ...listSafeguards(stake)].join(", ");
-}
-
-/** For a text that also gives the size of a backup, which is often smaller. */
-export function formatDataOnDisk(stake: VolumeAtStake): string {
-  if (stake.usedBytes === null) return formatData(stake);
+/** `saysOnDisk` is for a text that also gives the size of a backup, which is often smaller. */
+export function formatData(stake: VolumeAtStake, { saysOnDisk = false } = {}): string {
   const place = stake.node === null ? [] : [`on ${stake.node}`];
-  return [`${formatSize(stake)} on disk`, ...place, ...listSafeguards(stake)].join(", ");
+  const size = formatSize(stake);
+  const data = saysOnDisk && stake.usedBytes !== null ? [`${size} on disk`, ...place] : [[size, ...place].join(" ")];
+  return [...data, ...listSafeguards(stake)].join(", ");
 }
 
 function formatSize({ sizeBytes, usedBytes }: VolumeAtStake): string {

@@ -1,4 +1,5 @@
 /** What a volume could be brought back from: its snapshots, its backups and its replicas. */
+import { consistencyText } from "@aether/core/internal/storage/backup/consistency-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
@@ -7,7 +8,6 @@ import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/
 import { call } from "../../data/api.ts";
 import { usePlan } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
-import { consistencyText } from "../../text/volumes.ts";
 import { durationText, sentenceCase, sizeText } from "../../text/words.ts";
 import { Action } from "../action.tsx";
 import { Callout, Card, Command, Empty, Facts, Status, Time } from "../basics.tsx";
