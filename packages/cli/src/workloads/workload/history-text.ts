@@ -4,6 +4,8 @@ import type { AuctionEvent } from "@aether/core/internal/workloads/auction/event
 import type { PlacementEvent, PlacementReported } from "@aether/core/internal/workloads/placement/events";
 import type { WorkloadEvent } from "@aether/core/internal/workloads/workload/events";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { replaceIds } from "@aether/core/internal/workloads/names/words";
 import type { EntryAnswer } from "../../base/context/api.ts";
 import { fenceStepText } from "../../base/history/fence-text.ts";
 import { renderSteps, type Step } from "../../base/history/steps-table.ts";
@@ -34,7 +36,12 @@ const orders: Partial<Record<Event["type"], string>> = {
   PlacementRetired: "an instance was told to run again",
 };
 
-export function renderHistory(entries: readonly EntryAnswer[], room: number): string {
+/** The events quote nodes, which call a volume by its id. */
+export function renderHistory(
+  entries: readonly EntryAnswer[],
+  volumes: readonly Pick<VolumeShown, "id" | "fullName">[],
+  room: number,
+): string {
   const rows: Step[] = [];
   let spec: WorkloadSpec | undefined;
   const cutCounts = new Map<string, number>();
@@ -48,7 +55,9 @@ export function renderHistory(entries: readonly EntryAnswer[], room: number): st
       if (event.type === "WorkloadPurged" || event.type === "RestoreApplied") spec = undefined;
     }
   }
-  return renderSteps(rows, room);
+  const names = new Map(volumes.map(({ id, fullName }) => [id, fullName]));
+  const named = rows.map(({ entry, text }) => ({ entry, text: replaceIds(text, (word) => names.get(word)) }));
+  return renderSteps(named, room);
 }
 
 /** Each later report of the placement repeats the count. `counts` holds the last one of each placement. */

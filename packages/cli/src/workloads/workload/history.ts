@@ -17,7 +17,8 @@ export const run: Run = (call, shell) =>
     const name = call.arg("workload");
     const count = call.integer("limit") ?? 100;
     if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
-    const entries = await readHistory(api, name, count);
+    const { instances = [], earlier = [], volumes = [] } = (await orNull(readWorkload(api, name))) ?? {};
+    const entries = await readHistory(api, name, [...instances, ...earlier], count);
     if (entries.length === 0) {
       await readWorkload(api, name);
       throw new Failure(
@@ -30,13 +31,18 @@ export const run: Run = (call, shell) =>
     shell.out(
       call.output === "json"
         ? entries.map((entry) => `${JSON.stringify(entry)}\n`).join("")
-        : renderHistory(entries, shell.columns),
+        : renderHistory(entries, volumes, shell.columns),
     );
     return exit.done;
   });
 
 /** The histories of the workload and its newest placements as one, without the events of others in the same entries. */
-async function readHistory(api: Api, name: string, count: number): Promise<readonly EntryAnswer[]> {
+async function readHistory(
+  api: Api,
+  name: string,
+  instances: readonly InstanceShown[],
+  count: number,
+): Promise<readonly EntryAnswer[]> {
   const isOwn = ({ type, id }: DomainEvent): boolean => {
     if (type === "RestoreApplied") return true;
     const noun = eventCatalog.get(type)?.noun;
@@ -50,11 +56,10 @@ async function readHistory(api: Api, name: string, count: number): Promise<reado
   };
   const newest = (): readonly EntryAnswer[] => [...found.values()].toSorted((a, b) => a.index - b.index).slice(-count);
   for (const noun of ownNouns) await read(noun, name);
-  const { instances = [], earlier = [] } = (await orNull(readWorkload(api, name))) ?? {};
-  const known = [...instances, ...earlier].toSorted((a, b) => b.since - a.since).map(({ placement }) => placement);
+  const known = instances.toSorted((a, b) => b.since - a.since).map(({ placement }) => placement);
   const made = newest().flatMap(({ events }) => events.filter(({ type }) => type === "PlacementMade").map(({ id }) => id));
   for (const id of [...new Set([...known, ...made.toReversed()])].slice(0, count)) await read("placement", id);
-  for (const entry of await fenceEntries(api, [...instances, ...earlier], count))
+  for (const entry of await fenceEntries(api, instances, count))
     found.set(entry.index, { ...entry, events: [...(found.get(entry.index)?.events ?? []), ...entry.events] });
   return newest();
 }

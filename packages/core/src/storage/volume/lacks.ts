@@ -3,6 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import type { Reason } from "../../workloads/auction/reasons.ts";
 import { missingDataLack } from "../../workloads/bid/protocol.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
+import { replaceIds } from "../../workloads/names/words.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import type { PlacementRow } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -13,13 +14,9 @@ import { volumeIdOf } from "../../workloads/spec/storage.ts";
 export const findMissingVolume = (world: World, workload: Workload, reasons: readonly Reason[]): string | undefined =>
   listUsedVolumes(world, workload).find((id) => reasons.some(({ detail }) => detail?.includes(missingDataLack(id))));
 
-/** A text that quotes a node, with the name of each of these volumes in place of its id. An id within a path or a longer name stays. */
-export function nameVolumesIn(world: World, text: string, ids: readonly string[]): string {
-  return text.replaceAll(/[\w./@=-]+/g, (word) => {
-    const id = word.endsWith(".") ? word.slice(0, -1) : word;
-    return ids.includes(id) ? nameOfVolume(world, id) + word.slice(id.length) : word;
-  });
-}
+/** For a text that quotes a node. Drivers know only ids, and so do agents below level 9, whose reports stay in the log. */
+export const nameVolumesIn = (world: World, text: string, ids: readonly string[]): string =>
+  replaceIds(text, (word) => (ids.includes(word) ? nameOfVolume(world, word) : undefined));
 
 /** What a node says of a placement, by default in its last report. */
 export function quoteNode(world: World, { workload, slot, report }: PlacementRow, message = report?.state.message ?? ""): string {

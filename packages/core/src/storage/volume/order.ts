@@ -30,7 +30,7 @@ export interface VolumeOrder extends Storage {
   readonly drbdSlot?: number;
   /** It is an application's volume, so several tasks may have it. */
   readonly hasSeveralUsers?: true;
-  /** Of an application's volume, for messages: `shop/uploads`. Level 9. */
+  /** For messages: `shop/uploads` or `shop/db.0.data`. A job's own volume has none. Level 9. */
   readonly fullName?: string;
   /** Null until a node has reported them. */
   readonly processPaths?: ProcessPaths | null;

@@ -4,7 +4,10 @@ import type { NounView } from "../../kernel/view.ts";
 import { ReportVolume } from "./commands.ts";
 import type { Holders, VolumeOrder } from "./order.ts";
 import type { VolumeRow } from "./row.ts";
-import { joinFullName } from "../../workloads/names/names.ts";
+import { services } from "../../delivery/application/state.ts";
+import { volumeNameField } from "../../workloads/names/resolve.ts";
+import { splitEnding } from "../../workloads/names/words.ts";
+import { volumes } from "./state.ts";
 import { storageOf } from "../../workloads/spec/storage.ts";
 import { volumesInView } from "./view-key.ts";
 import { listObsoleteHolders } from "./replicas.ts";
@@ -12,8 +15,11 @@ import { listObsoleteHolders } from "./replicas.ts";
 export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   key: volumesInView,
   to: { index: "view" },
-  render: (row, level, world): VolumeOrder => {
-    const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd, keptFor, shortName } = row;
+  // An instance's volume is named after its service.
+  followsRelated: { noun: services.name, listIds: (world, service) => world.by(volumes, "name", service).map(({ id }) => id) },
+  render: (row, level, world, id = ""): VolumeOrder => {
+    const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd, keptFor } = row;
+    const isNamed = keptFor !== undefined || world.get(services, splitEnding(id).name) !== undefined;
     const hasHolders = replica !== null || promoted !== null || leftovers.length > 0 || drbd !== undefined;
     const hasStandby = replica?.standbySince !== undefined;
     const obsoleteOn = listObsoleteHolders(world, row);
@@ -32,9 +38,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
       processPaths: row.processPaths ?? null,
       ...(row.shortName !== undefined && { hasSeveralUsers: true }),
-      ...(levelSupports(level, "volumeNames") &&
-        keptFor !== undefined &&
-        shortName !== undefined && { fullName: joinFullName(keptFor, shortName) }),
+      ...(levelSupports(level, "volumeNames") && isNamed && volumeNameField(world, id)),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),

@@ -120,3 +120,11 @@ export function nameCell<Row extends FullyNamed>(rows: readonly Row[], idOf: (ro
 /** Of a service or job in an answer: its name in the blueprint, for places that show the application already. */
 export const nameInApplication = ({ name, fullName = name }: FullyNamed & { readonly name: string }): string =>
   withoutApplication(fullName);
+
+/** `findName` gives nothing for a word that is no id. An id within a path or a longer name stays. */
+export function replaceIds(text: string, findName: (word: string) => string | undefined): string {
+  return text.replaceAll(/[\w./@=-]+/g, (word) => {
+    const id = word.endsWith(".") ? word.slice(0, -1) : word;
+    return (findName(id) ?? id) + word.slice(id.length);
+  });
+}

@@ -4,6 +4,7 @@ import { snapshotOverflowed } from "@aether/core/internal/storage/volume/fault";
 import { nameVolumesInAuction } from "@aether/core/internal/storage/volume/lacks";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
+import { volumeView } from "@aether/core/internal/storage/volume/view";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { beforeEach, expect, it } from "vitest";
@@ -84,4 +85,10 @@ it("a rollback quotes the fault of a start with the volume's name, and records t
 it("an auction quotes a node that has not bid with the volume's name", () => {
   const event = { id: "db", others: [{ reason: "volume", nodes: 1, detail: `a1: ${lack}` }] };
   expect(nameVolumesInAuction(site.world, event).others[0]?.detail).toBe(`a1: ${namedLack}`);
+});
+
+it("a node gets the name of an instance's volume, again whenever its service changes", () => {
+  const { id, row } = site.world.get(volumes, "db.0.data")!;
+  expect([8, 9].map((level) => volumeView.render(row, level, site.world, id)?.fullName)).toEqual([undefined, "shop/db.0.data"]);
+  expect(volumeView.followsRelated?.listIds(site.world, "db")).toEqual([id]);
 });

@@ -19,7 +19,7 @@ export const placementsOf = (view: View): ReadonlyMap<string, PlacementView> =>
 export const volumesOf = (view: View): ReadonlyMap<string, VolumeOrder> =>
   new Map(volumesInView.entries(view).filter(([id]) => isId(id)));
 
-/** The volume's one name. The id stays for a standalone volume, and for an instance's volume while its service is not placed here. */
+/** The volume's one name. The id stays for a standalone volume, and if neither its order nor a placement here has the name. */
 export function nameOfVolumeInView(view: View, id: string, { fullName }: VolumeOrder): string {
   if (fullName !== undefined) return fullName;
   const { name, ending } = splitEnding(id);
