@@ -1,6 +1,5 @@
 import { statSync } from "node:fs";
 import { expect, it } from "vitest";
-import { bundleIsMissing } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Api } from "../../base/context/api.ts";
 import type { MemberView } from "../../base/members/members.ts";
 import { refused } from "../../base/terminal/failure.ts";
@@ -25,13 +24,13 @@ it("does not when it cannot find out whether there are signers", async () => {
 });
 
 /** The requests that a member of this level gets when the cluster has the bundle as an artifact. It first answers with `refusals`. */
-async function requestsTo(level: number, ...refusals: string[]): Promise<readonly string[]> {
+async function requestsTo(level: number, ...refusals: ("not_found" | "conflict")[]): Promise<readonly string[]> {
   const archive = { file: import.meta.filename, sha256: "ab".repeat(32), bytes: statSync(import.meta.filename).size };
   const requests: string[] = [];
   const call = async (method: string) => {
     requests.push(method === "PUT" ? "upload" : "stage");
-    const message = refusals.shift();
-    if (message !== undefined) throw refused({ reason: "conflict", message, hint: "" });
+    const reason = refusals.shift();
+    if (reason !== undefined) throw refused({ reason, message: "no", hint: "" });
     return { received: archive.bytes };
   };
   const running = { ...release, levels: { newest: level } };
@@ -48,9 +47,9 @@ it("sends a member no bundle that the cluster has as an artifact", async () => {
 
 it("sends it all the same to a member of 0.8.0, and to one that gets no copy", async () => {
   expect(await requestsTo(8)).toEqual(["upload", "stage"]);
-  expect(await requestsTo(9, bundleIsMissing)).toEqual(["stage", "upload", "stage"]);
+  expect(await requestsTo(9, "not_found")).toEqual(["stage", "upload", "stage"]);
 });
 
 it("does not send a bundle that the member has refused", async () => {
-  await expect(requestsTo(9, "it is not signed")).rejects.toThrow("it is not signed");
+  await expect(requestsTo(9, "conflict")).rejects.toMatchObject({ reason: "conflict" });
 });

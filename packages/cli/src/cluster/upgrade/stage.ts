@@ -1,6 +1,6 @@
 /** Copies a release to a member, which unpacks and tests it. */
 import { open } from "node:fs/promises";
-import { bundleIsMissing, bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
+import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
 import type { MemberView } from "../../base/members/members.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -50,7 +50,7 @@ async function findsBundle(unpack: () => Promise<void>): Promise<boolean> {
     await unpack();
     return true;
   } catch (error) {
-    if (error instanceof Failure && error.message === bundleIsMissing) return false;
+    if (error instanceof Failure && error.reason === "not_found") return false;
     throw error;
   }
 }

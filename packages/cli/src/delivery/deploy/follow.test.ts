@@ -82,10 +82,8 @@ it("a rollback says that the earlier release serves, but only if it does", async
 it("the log lines below a verdict do not repeat why an instance could not be started", () => {
   const cause = "crun: executable file `/app/wbe` not found in $PATH: No such file or directory";
   const lines = ["  | pulled", `  | Error: unable to start container 0eb1: ${cause}`];
-  expect(omitStartFault(lines, `web-r3.0 could not be started: podman cannot start a container: ${cause}`)).toEqual([
-    "  | pulled",
-  ]);
-  expect(omitStartFault(lines, "web-r3.0 crashed twice: exit code 1")).toEqual(lines);
+  expect(omitStartFault(lines, `podman cannot start a container: ${cause}`)).toEqual(["  | pulled"]);
+  expect(omitStartFault(lines, undefined)).toEqual(lines);
 });
 
 it("only a deployment that is not waited for tells how to learn whether it serves", () => {

@@ -136,20 +136,22 @@ export function instanceReporter(): (deployment: DeploymentShown, tell: (line: s
   };
 }
 
+type Progressing = DeploymentSummary & Pick<DeploymentShown, "startFault">;
+
 /** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */
-export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
+export function progressLines(isTerminal: boolean): (all: readonly Progressing[], tell: (line: string) => void) => string {
   let told = new Set<string>();
   let last = "";
-  const omitToldCause = causeOmitter();
+  const omitToldFault = faultOmitter();
   return (all, tell) => {
     const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
     const lines = behind.map(waitLine);
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
     const changed = all
-      .map(waitLine)
-      .filter((line) => !told.has(line))
-      .map(omitToldCause);
+      .filter((one) => !told.has(waitLine(one)))
+      .map(omitToldFault)
+      .map(waitLine);
     told = new Set(lines);
     last = changed.pop() ?? last;
     for (const line of changed) tell(line);
@@ -157,17 +159,15 @@ export function progressLines(isTerminal: boolean): (all: readonly DeploymentSum
   };
 }
 
-/** As in "…; web-r3.0 could not be started (attempt 1 of 3): CAUSE". */
-const faultOfInstance = /^(?<summary>.*?[:;] [\w-]+\.\d+ [^:;]+): (?<cause>.+)$/;
-
 /** A runtime's error is long, and the same at each attempt. So only the first line that has it keeps it. */
-function causeOmitter(): (line: string) => string {
+function faultOmitter(): (deployment: Progressing) => Progressing {
   const told = new Set<string>();
-  return (line) => {
-    const { summary = line, cause = "" } = faultOfInstance.exec(line)?.groups ?? {};
-    if (told.has(cause)) return summary;
-    told.add(cause);
-    return line;
+  return (deployment) => {
+    const { reason, startFault } = deployment;
+    if (startFault === undefined) return deployment;
+    if (told.has(startFault)) return { ...deployment, reason: reason.replace(`: ${startFault}`, "") };
+    told.add(startFault);
+    return deployment;
   };
 }
 
@@ -258,13 +258,12 @@ async function lastLines(connection: Connection, deployment: DeploymentShown): P
     job === undefined
       ? [...instances, ...earlier].find(({ placement }) => placement === (failedPlacement ?? deployment.lastLines?.placement))
       : instances.find(({ state, restarts }) => state === "failed" || restarts > 0);
-  return culprit === undefined ? [] : omitStartFault(await logTail(connection, culprit), deployment.reason);
+  return culprit === undefined ? [] : omitStartFault(await logTail(connection, culprit), deployment.startFault);
 }
 
-/** A runtime that cannot start an instance writes why into its log. The verdict above these lines has said that. */
-export function omitStartFault(lines: readonly string[], reason: string): readonly string[] {
-  const cause = /could not be started: (?:\w+ cannot start a container: )?(?<cause>.+)/.exec(reason)?.groups?.["cause"];
-  return cause === undefined ? lines : lines.filter((line) => !line.includes(cause));
+/** A runtime that cannot start an instance writes why into its log, as "STEP: STEP: CAUSE". The verdict above these lines has the cause. */
+export function omitStartFault(lines: readonly string[], startFault = ""): readonly string[] {
+  return lines.filter((line) => !line.includes(": ") || !startFault.includes(line.slice(line.lastIndexOf(": "))));
 }
 
 export async function followToConclusion(

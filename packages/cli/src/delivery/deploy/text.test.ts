@@ -152,7 +152,7 @@ it("a log tells once why an instance cannot start, and leaves the rest to the ve
     ["rolling-back", failed],
     ["rolled-back", failed],
   ] as const)
-    tell(next([{ ...at("web.3", state), reason: `${reason}: ${cause}` }], tell));
+    tell(next([{ ...at("web.3", state), reason: `${reason}: ${cause}`, startFault: cause }], tell));
   expect([...log]).toEqual([
     `release 3 of web is preparing: ${attempt(1)}: ${cause}`,
     `release 3 of web is preparing: ${attempt(2)}`,

@@ -65,7 +65,7 @@ export const show: Run = (call, shell) =>
     const service = await clientOf(api)
       .services.get(name)
       .catch(async (error: unknown) => {
-        if (!(error instanceof Failure) || !error.message.startsWith("there is no service")) throw error;
+        if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
         const meant = nearest(name, (await allItems(api, servicesRoute, { limit: 5_000 })).items.map(servicesRoute.idOf));
         throw meant == null ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
       });

@@ -38,10 +38,10 @@ it("the note of the worst case names the volume that loses data", () => {
 });
 
 it.each([
-  ["shop/web needs shop/db; shop/db does not serve now", ""],
-  ["shop/db loses its primary", ", and has an unknown downtime, because shop/db loses its primary"],
-])("the note says why a downtime is unknown, unless the service is down anyway: %s", (cause, downtime) => {
-  const losses = [lossOf("n2", { ...shop, availability: "unknown", afterMs: null, causes: ["from a backup", cause] })];
+  ["shop/web needs shop/db; shop/db does not serve now", { isDownAlready: true } as const, ""],
+  ["shop/db loses its primary", {}, ", and has an unknown downtime, because shop/db loses its primary"],
+])("the note says why a downtime is unknown, unless the service is down anyway: %s", (cause, fields, downtime) => {
+  const losses = [lossOf("n2", { ...shop, ...fields, availability: "unknown", afterMs: null, causes: ["from a backup", cause] })];
   expect(describeWorstCase({ at: 100_000, applications: ["shop"], losses, untried: [] })).toEqual([
     `if n2 dies, shop loses the data of the last 1m (from a backup)${downtime}; see: aether cluster rehearse`,
   ]);

@@ -2,7 +2,6 @@
 import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import type { Outcome, Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
 import {
-  downAlready,
   formatDataLoss,
   formatDowntime,
   formatVerdict,
@@ -46,5 +45,5 @@ function describeOutcome(outcome: Outcome, now: number): string {
   if (outcome.availability !== "unknown") return `${formatVerdict(outcome, now)} ${volume}`;
   const loss = `${formatDataLoss(outcome, now)} ${volume}`;
   // A service that is down has its own line.
-  return ofDowntime.endsWith(downAlready) ? loss : `${loss}, and ${formatDowntime(outcome)}, because ${ofDowntime}`;
+  return outcome.isDownAlready === true ? loss : `${loss}, and ${formatDowntime(outcome)}, because ${ofDowntime}`;
 }

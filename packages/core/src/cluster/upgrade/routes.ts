@@ -42,7 +42,8 @@ export const upgradeRoutes = routeGroup("upgrades", "From one release to another
     path: "/v1/member/releases",
     roles: ["operator"],
     summary: "Verify, unpack and test the bundle that this member has received",
-    description: "Only for the release of the running upgrade. An artifact with this digest will do.",
+    description:
+      "Only for the release of the running upgrade. An artifact with this digest will do. Without either: `not_found`.",
     payload: Schema.Struct({ id: ReleaseId, sha256: hex(64, 64) }),
     success: AetherRelease,
   }),

@@ -58,6 +58,3 @@ export function checkFeatureLevel(
     hint: "upgrade to a version between them first, and end that with: aether cluster upgrade --finalize",
   };
 }
-
-/** The message with which a member refuses to stage a bundle that it does not have. */
-export const bundleIsMissing = "the bundle has not arrived whole";

@@ -52,8 +52,8 @@ export function brokenBy(world: World, { placements, mayComplete }: Side, { requ
   return refused && blame(refused, `could not be started: ${statusText(world, refused)}`);
 }
 
-/** Why an instance's earlier attempts to start have failed, until an attempt runs. Undefined if there is no such instance. */
-export function describeFailedStart(world: World, { placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+/** An instance whose earlier attempts to start have failed, until an attempt runs. Undefined if there is no such instance. */
+export function findFailedStart(world: World, { placements }: Side, { requestedAt }: DeploymentRow): Fault | undefined {
   const own = placements.filter(({ row }) => row.placed.at >= requestedAt).toSorted((a, b) => a.row.serial - b.row.serial);
   for (const attempts of Map.groupBy(own, ({ row }) => row.slot).values()) {
     const refused = attempts.filter(({ row }) => row.ended === "refused");
@@ -62,7 +62,7 @@ export function describeFailedStart(world: World, { placements }: Side, { reques
       ({ row }) => row.ended !== "refused" && (row.report?.state.phase ?? "starting") !== "starting",
     );
     if (last !== undefined && !hasStarted)
-      return `${nameOf(last)} could not be started (attempt ${refused.length} of ${refusalsMax}): ${statusText(world, last)}`;
+      return blame(last, `could not be started (attempt ${refused.length} of ${refusalsMax}): ${statusText(world, last)}`);
   }
   return undefined;
 }
@@ -172,7 +172,7 @@ function awaitedMachineAt(world: World, side: Side, now: number): number {
   return Math.max(0, ...added.map(({ row }) => world.get(agents, row.node)?.row.since.at ?? 0));
 }
 
-export const uncheckedText = "its health check has not passed";
+const uncheckedText = "its health check has not passed";
 
 /** The exit in the report of an instance that runs is that of an earlier run, which the agent may have ended for failing this check. */
 function latenessText(world: World, placement: Placement): string {

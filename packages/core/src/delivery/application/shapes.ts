@@ -148,6 +148,8 @@ export const DeploymentShown = named(
     lastLines: Schema.optionalKey(LastLinesShown),
     /** The id of the placement whose failure has begun its rollback. */
     failedPlacement: Schema.optionalKey(Text),
+    /** Why a node could not start the instance that `reason` is about. `reason` ends with it. */
+    startFault: Schema.optionalKey(Text),
     /** The id of the job whose failure or stop has cancelled it, until that job runs again. */
     cancelledByJob: Schema.optionalKey(Text),
     /** It is queued until a stopped service or instance is started. `reason` says which. */

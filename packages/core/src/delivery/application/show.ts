@@ -11,7 +11,15 @@ import { whole } from "../release/rollout.ts";
 import { routeAddresses } from "../routing/addresses.ts";
 import { isConfirmed } from "../routing/confirmation.ts";
 import { routings } from "../routing/state.ts";
-import { describeFailedStart, preparationDeadline, findBlocker, isPreparedByNodes, preparationText } from "./candidate-health.ts";
+import {
+  findBlocker,
+  findFailedStart,
+  isPreparedByNodes,
+  preparationDeadline,
+  preparationText,
+  statusText,
+} from "./candidate-health.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
@@ -180,6 +188,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const rollsBackAt = isHindered
     ? preparationDeadline(world, candidate, deployment.row, now).at
     : candidate && findSuspensionDeadline(world, sides, now);
+  const startFault = findStartFault(world, candidate, deployment);
   return {
     ...summarise(world, service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
@@ -196,6 +205,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...(isHindered && isPreparedByNodes(world, candidate) && { isPreparedByNodes: true }),
     ...(lastLines && { lastLines }),
     ...(failedPlacement !== undefined && { failedPlacement }),
+    ...(startFault !== undefined && { startFault }),
     ...(job && { cancelledByJob: job.id }),
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
@@ -204,8 +214,16 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
 
 function explainPreparation(world: World, candidate: Side, { row }: Deployment, now: number): string {
   const progress = preparationText(world, candidate, now);
-  const failedStart = describeFailedStart(world, candidate, row);
-  return failedStart === undefined ? progress : `${progress}; ${failedStart}`;
+  const failedStart = findFailedStart(world, candidate, row);
+  return failedStart === undefined ? progress : `${progress}; ${failedStart.reason}`;
+}
+
+function findStartFault(world: World, candidate: Side | undefined, { row }: Deployment): string | undefined {
+  const placement =
+    row.state === "preparing"
+      ? candidate && findFailedStart(world, candidate, row)?.placement
+      : world.get(placements, row.failedPlacement ?? "");
+  return placement?.row.ended === "refused" ? statusText(world, placement) : undefined;
 }
 
 /** For a candidate whose instances are all ready: what it still waits for, and where it serves meanwhile. */

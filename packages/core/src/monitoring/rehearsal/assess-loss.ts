@@ -88,6 +88,7 @@ function buildOutcome(application: string, impact: Impact | undefined, data: Dat
     verdict: data === undefined ? availability : "loses-data",
     availability,
     afterMs: impact?.afterMs ?? null,
+    ...(impact?.isDownAlready && { isDownAlready: true }),
     dataSince: data?.since ?? null,
     causes: [data?.cause ?? [], impact?.cause ?? []].flat(),
     improvement: (isOutageWorse ? impact : (data ?? impact))?.improvement ?? null,

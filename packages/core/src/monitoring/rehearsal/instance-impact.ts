@@ -23,7 +23,6 @@ import { zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
 import { mayGetNode } from "../../migration/disk/drain.ts";
 import { findDiskSet } from "../../scheduling/disks/disk-set.ts";
 import { hasOnlyEmptyVolumes } from "../../storage/volume/empty-volumes.ts";
-import { downAlready } from "./verdicts.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 
 /** For the auction, the order and the receipts. */
@@ -44,7 +43,8 @@ const moreRoom = "add a node that can run it, or reserve less: aether cluster sc
 
 export function listInstanceImpacts(subject: Subject, aftermath: Aftermath): readonly Impact[] {
   const { name, ready, workload } = subject;
-  if (ready.length === 0) return [unknown(`${name} ${downAlready}`, `find the cause: aether why ${name}`)];
+  if (ready.length === 0)
+    return [{ ...unknown(`${name} does not serve now`, `find the cause: aether why ${name}`), isDownAlready: true }];
   if (!aftermath.keepsQuorum) return assessWithoutQuorum(subject, aftermath);
   return aftermath.displaced.has(workload.id) ? aftermath.plays.flatMap((play) => assessPlay(subject, aftermath, play)) : [];
 }

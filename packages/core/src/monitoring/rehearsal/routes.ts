@@ -15,6 +15,8 @@ const Outcome = named(
     availability: Schema.Literals(availabilities),
     /** Only if it returns. */
     afterMs: NullOr(Count),
+    /** Its availability is unknown, because a service is down before any loss. */
+    isDownAlready: Schema.optionalKey(Schema.Literal(true)),
     /** Later writes are lost. Null if nothing is lost, and if a volume has no copy at all. */
     dataSince: NullOr(Count),
     causes: Schema.Array(Text),

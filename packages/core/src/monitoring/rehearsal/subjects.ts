@@ -26,6 +26,7 @@ export interface Impact {
   readonly afterMs: number | null;
   readonly cause: string;
   readonly improvement: string | null;
+  readonly isDownAlready?: true;
 }
 
 export function findSubject(world: World, workload: Workload): Subject | undefined {

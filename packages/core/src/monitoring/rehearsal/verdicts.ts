@@ -25,9 +25,6 @@ export const worstOutcomeFirst = (one: Rated, other: Rated): number =>
   (one.dataSince ?? 0) - (other.dataSince ?? 0) ||
   longestDowntimeFirst(one, other);
 
-/** Ends the cause of an outcome that is unknown because a service is down before any loss. */
-export const downAlready = "does not serve now";
-
 /** Goes on from the application's name, as do its two parts below. */
 export function formatVerdict(rated: Rated, now: number): string {
   return rated.verdict === "loses-data" ? `${formatDataLoss(rated, now)}, and ${formatDowntime(rated)}` : formatDowntime(rated);

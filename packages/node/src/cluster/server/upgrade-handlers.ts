@@ -32,8 +32,8 @@ export const upgradeHandlers: readonly Handler<UpgradeParts>[] = [
   handle(upgradeRoutes.routes.stage, async (d, { payload: { id, sha256 } }) => {
     const refusal = await notWanted(d, id);
     if (refusal !== null) return refusal;
-    const artifact = await d.findArtifactFile(`sha256:${sha256}`);
-    return d.releases.stage(id, sha256, admit(d, upgradeOf(d.store.world, d.cluster.name)?.back), artifact);
+    const findArtifact = () => d.findArtifactFile(`sha256:${sha256}`);
+    return d.releases.stage(id, sha256, admit(d, upgradeOf(d.store.world, d.cluster.name)?.back), findArtifact);
   }),
   handle(upgradeRoutes.routes.trial, async (d, { payload: trial, caller }) => {
     const begun = (await notWanted(d, trial.id)) ?? (await beginOwnDisruption(d, caller, "upgrade", trial.withinMs + restartMs));

@@ -6,7 +6,7 @@
 import { rm } from "node:fs/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { MemberRelease, AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { bundleIsMissing, checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
+import { checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
 import { hashFile } from "@aether/system/internal/hash-file";
 import type { Log } from "../../base/process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
@@ -80,17 +80,23 @@ export class MemberReleases {
   }
 
   /**
-   * Stages the bundle from the file `artifact`, or else as `receive` has stored it. Then removes the releases that are no longer needed.
-   * The upload is deleted either way.
+   * Stages the bundle from the file that `findArtifact` gives, or else as `receive` has stored it. Then removes the releases that are no
+   * longer needed. The upload is deleted either way.
    */
-  stage(id: string, sha256: string, admit?: AdmitRelease, artifact: string | null = null): Promise<AetherRelease | Rejection> {
+  stage(
+    id: string,
+    sha256: string,
+    admit?: AdmitRelease,
+    findArtifact?: () => Promise<string | null>,
+  ): Promise<AetherRelease | Rejection> {
     return this.#inTurn(async () => {
       const upload = uploadFile(this.folder, sha256);
-      const archive = artifact ?? upload;
       try {
         const alreadyStaged = await this.#findUsable(id, admit);
+        const artifact = alreadyStaged === null ? await findArtifact?.() : null;
+        const archive = artifact ?? upload;
         const isWhole = alreadyStaged !== null || (await hashFile(archive).catch(() => "")) === sha256;
-        if (!isWhole) return reject("conflict", bundleIsMissing, "run this again: it is sent again");
+        if (!isWhole) return reject("not_found", "the bundle has not arrived whole", "run this again: it is sent again");
         const release = alreadyStaged ?? (await replaceByBundle(this.folder, archive, id, admit));
         await this.#preserveRunning(release);
         await this.folder.keepOnly([id, this.running.id, this.#selection.current, this.#selection.previous]);

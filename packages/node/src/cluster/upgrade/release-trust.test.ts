@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { signedThings } from "@aether/core/internal/identity/signature/testing/keys";
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
 import { hashFile } from "@aether/system/internal/hash-file";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { UpgradeSteps, type UpgradePorts } from "../../agent/maintenance/upgrade/upgrade-steps.ts";
 import { AgentPrograms } from "./agent-programs.ts";
 import { AgentReleaseFolder } from "./agent-releases.ts";
@@ -89,15 +89,19 @@ it("a member's own copy of a release, which has other files than the bundle, giv
   expect(await readReleaseSubject(staged, id)).toEqual(await readReleaseSubject(files, id));
 });
 
-it("a member stages an artifact only if it is signed, and leaves the file in place", async () => {
+it("a member stages an artifact only if it is signed, leaves the file in place, and fetches none for a staged release", async () => {
   const { root, fetch, signed } = agent();
   const member = new MemberReleases(root, { info: () => undefined } as never);
   const artifact = await fetch();
+  const findArtifact = vi.fn<() => Promise<string>>(async () => artifact);
   const stage = async (things: Record<string, unknown>) =>
-    member.stage(id, await hashFile(artifact), admitSigned({ trust: trustInView(things) }), artifact);
+    member.stage(id, await hashFile(artifact), admitSigned({ trust: trustInView(things) }), findArtifact);
   expect(await stage(signedThings())).toMatchObject({ message: expect.stringContaining("is not signed") });
   expect(await stage(await signed())).toMatchObject({ id });
   expect(existsSync(artifact)).toBe(true);
+  findArtifact.mockClear();
+  expect(await stage(await signed())).toMatchObject({ id });
+  expect(findArtifact).not.toHaveBeenCalled();
 });
 
 it("takes an older signed release only on a person's word", async () => {

@@ -61,7 +61,7 @@ it("an upload takes no part twice or out of order, and is not unpacked with anot
   const answers = await Promise.all([send(0, "abc"), send(0, "abc"), send(9, "x"), send(3, "de")]);
   expect(answers).toEqual([3, 3, 3, 5].map((received) => ({ received })));
   expect(readFileSync(uploadFile(releases.folder, sha256), "utf8")).toBe("abcde");
-  expect(await releases.stage("9.0.0", sha256)).toMatchObject({ message: "the bundle has not arrived whole" });
+  expect(await releases.stage("9.0.0", sha256)).toMatchObject({ reason: "not_found" });
   expect(await send(5, "f")).toEqual({ received: 0 });
 });
 

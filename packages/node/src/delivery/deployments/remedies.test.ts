@@ -90,7 +90,9 @@ it("a release that cannot start says why from its first attempt on, until an att
   await site.pass();
   site.report("web-r2", { phase: "refused", message: "`/app/webb` not found" });
   expect(site.deployment("web.2").reason).toMatch(/; web-r2.0 could not be started \(attempt 1 of 3\): `\/app\/webb` not found$/);
+  expect(site.deployment("web.2").startFault).toBe("`/app/webb` not found");
   site.reportOf = ({ row }) => (row.workload === "web-r2" ? { health: "unknown" } : {});
   await site.pass(15_000);
   expect(site.deployment("web.2").reason).toBe("0 of 1 ready");
+  expect(site.deployment("web.2")).not.toHaveProperty("startFault");
 });

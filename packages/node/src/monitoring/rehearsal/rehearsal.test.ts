@@ -23,6 +23,14 @@ const saying = (verdict: string, cause: string) => ({ verdict, cause: expect.str
 const on = (...nodes: string[]) => ({ constraints: { ...specOf().constraints, nodes } });
 const data = { name: "data", path: "data", sizeBytes: GiB, driver: "folder" } as const;
 
+it("an outcome says that its service is down before any loss", async () => {
+  const site = await servingSite();
+  site.reportOf = () => ({ phase: "restarting" });
+  site.report("web-r1", { phase: "restarting" });
+  const { outcomes } = (await rehearseOn(site, ["a1"])).losses[0]!;
+  expect(outcomes).toMatchObject([{ availability: "unknown", isDownAlready: true }]);
+});
+
 describe("the instances of a service without spread", () => {
   it("go to different nodes, although one node bids most for each", async () => {
     const market = new Market("a1", "a2", "a3");
