@@ -549,7 +549,7 @@ it("one service backs up several volumes whose policies differ only in what they
 });
 
 it("health names an application's volume that has no backup", async () => {
-  expect(findVolumesWithoutBackup((await deployed()).world)).toBe("volumes without a backup: shop/uploads");
+  expect(findVolumesWithoutBackup((await deployed()).world).lacking).toBe("volumes without a backup: shop/uploads");
 });
 
 it("a finding calls an application's volume by its full name", async () => {

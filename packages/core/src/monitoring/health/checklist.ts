@@ -33,10 +33,16 @@ import { someOf } from "../../kernel/text/some-of.ts";
 
 const namesMax = 3;
 
+interface VolumesWithoutBackup {
+  readonly lacking: string | null;
+  /** Nothing is left to set up for these, so the note points to no page. */
+  readonly awaited: string | null;
+}
+
 /** In the order of the page. Each finds what the cluster lacks, or null. */
-const items: readonly (readonly [find: (world: World) => string | null, section: string])[] = [
+const items: readonly (readonly [find: (world: World, unsaved: VolumesWithoutBackup) => string | null, section: string])[] = [
   [findLocalBackups, "docs/handbook/production.md#backups-of-the-cluster"],
-  [findVolumesWithoutBackup, "docs/handbook/production.md#backups-of-volumes"],
+  [(_, { lacking }) => lacking, "docs/handbook/production.md#backups-of-volumes"],
   [findDatabasesWithoutLog, "docs/handbook/production.md#backups-of-volumes"],
   [findLocalRepositories, "docs/handbook/backups.md#repositories"],
   [findMissingDrill, "docs/handbook/production.md#the-drill"],
@@ -50,12 +56,12 @@ const items: readonly (readonly [find: (world: World) => string | null, section:
 /** A local cluster is for trying things out, and gets no such notes. */
 export function withChecklistNotes(world: World, verdict: Verdict): Verdict {
   if ((theCluster(world)?.row.provider ?? "local") === "local") return verdict;
+  const unsaved = findVolumesWithoutBackup(world);
   const notes = items.flatMap(([find, section]) => {
-    const lack = find(world);
+    const lack = find(world, unsaved);
     return lack === null ? [] : [`${lack}; see: ${section}`];
   });
-  const awaited = findAwaitedBackups(world);
-  if (awaited !== null) notes.push(awaited);
+  if (unsaved.awaited !== null) notes.push(unsaved.awaited);
   return notes.length === 0 ? verdict : { ...verdict, notes: [...(verdict.notes ?? []), ...notes] };
 }
 
@@ -64,15 +70,15 @@ function findLocalBackups(world: World): string | null {
   return hasBackupRemote(world) ? null : "the cluster's backups are pushed to no bucket or git remote";
 }
 
-export function findVolumesWithoutBackup(world: World): string | null {
-  const lacking = listVolumesWithoutBackup(world).filter((id) => !awaitsFirstBackup(world, id));
-  return lacking.length === 0 ? null : `volumes without a backup: ${nameVolumes(world, lacking)}`;
-}
-
-/** Nothing is left to set up for these, so the note points to no page. */
-function findAwaitedBackups(world: World): string | null {
-  const waiting = listVolumesWithoutBackup(world).filter((id) => awaitsFirstBackup(world, id));
-  return waiting.length === 0 ? null : `volumes whose first backup is under way or scheduled: ${nameVolumes(world, waiting)}`;
+export function findVolumesWithoutBackup(world: World): VolumesWithoutBackup {
+  const { lacking, awaited } = Object.groupBy(listVolumesWithoutBackup(world), (id) =>
+    awaitsFirstBackup(world, id) ? "awaited" : "lacking",
+  );
+  return {
+    lacking: lacking === undefined ? null : `volumes without a backup: ${nameVolumes(world, lacking)}`,
+    awaited:
+      awaited === undefined ? null : `volumes whose first backup is under way or scheduled: ${nameVolumes(world, awaited)}`,
+  };
 }
 
 /** A backup policy stands in a workload's file, so only the volumes that a workload owns or mounts count. */

@@ -326,7 +326,7 @@ describe("backups", () => {
 
   it("leave it out, and nothing misses it", async () => {
     const site = await Works.deploy(db + worker());
-    expect(findVolumesWithoutBackup(site.world) ?? "").not.toContain("image-data");
+    expect(JSON.stringify(findVolumesWithoutBackup(site.world))).not.toContain("image-data");
     expect(catalogOf(site.world, id).next.backup).toBeNull();
     await site.backUp();
     expect(site.sets()).toMatchObject({ leftOut: [], backups: [{ missing: [] }] });
