@@ -10,7 +10,7 @@ import {
 import { services } from "@aether/core/internal/delivery/application/state";
 import { findingRoutes, visitedServicesMax } from "@aether/core/internal/monitoring/finding/routes";
 import { maySeeThing } from "@aether/core/internal/monitoring/finding/visibility";
-import { recallVisit } from "@aether/core/internal/monitoring/health/failing-services";
+import { recallVisit } from "@aether/core/internal/monitoring/health/failed-requests";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";

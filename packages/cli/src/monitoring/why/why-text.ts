@@ -27,7 +27,7 @@ export function formatWhy(why: Why, paint: Paint): readonly string[] {
     ...(cause === "unknown" ? [`  the cause is unknown: the log shows no change that explains it${unread}`] : []),
     ...(certainty === "likely" ? ["  the cause is likely, not proven"] : []),
     ...formatLastLines(why.lastLines ?? undefined),
-    ...(certainty === "proven" ? [] : section(coincidencesTitle, coincidences)),
+    ...section(coincidencesTitle, coincidences),
     ...section("also:", others),
     ...(note === undefined ? [] : [`note: ${printable(note)}`]),
     ...(undo === null ? [] : [`undo: ${printable(undo)}`]),

@@ -125,16 +125,25 @@ function findStoppedNeed(world: World, id: string): Outage | undefined {
   });
 }
 
-export function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
+function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
   const why = visit && (describeVisitors(world, visit.visitors) ?? describeFrontPages(visit.frontPages));
   return why === undefined ? undefined : toOutage(world, id, { rule: "route-failing", why, outlook: "failing" });
 }
 
-/** What one client provokes does not count while others are served. */
-function describeVisitors(world: World, visitors: Traffic): string | undefined {
-  const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= failingShare * requests;
+export const hasFailingShare = ({ requests, errors }: Pick<Traffic, "requests" | "errors">): boolean =>
+  errors > 0 && errors >= failingShare * requests;
+
+/**
+ * The one rule for failed requests, by which `aether health` and `aether why` go too. It asks for no number of them, because a service that has
+ * failed its only request does not serve. What one client provokes does not count while others are served.
+ */
+export function failsVisitors(world: World, visitors: Traffic): boolean {
   const remainders = mayHideVisitors(world) ? [] : withoutEachClient(visitors);
-  if (![visitors, ...remainders].every(fails)) return undefined;
+  return [visitors, ...remainders].every(hasFailingShare);
+}
+
+function describeVisitors(world: World, visitors: Traffic): string | undefined {
+  if (!failsVisitors(world, visitors)) return undefined;
   const [path] = visitors.failedPaths ?? [];
   return `it answers its visitors with errors${path === undefined ? "" : `, as at ${path}`}`;
 }

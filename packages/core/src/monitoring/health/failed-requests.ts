@@ -1,7 +1,15 @@
-/** Which of the counted requests show a failure. `aether health` and `aether why` both go by this. */
+/** Picks the counted requests that speak for a service now, and has `failsVisitors` judge them. It costs the service no request. */
+import { failsVisitors, listCompanions, listToVisit, visitFor, type Visit } from "../../delivery/application/serving.ts";
+import { endsUpStopped, services } from "../../delivery/application/state.ts";
 import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
+import { routings } from "../../delivery/routing/state.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
+import type { Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { listNeeded } from "../../scheduling/workload/trace.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
 import { roundMs } from "../telemetry/measures.ts";
+import { listActive } from "./interruptions.ts";
 
 /** What the entrances have counted of a service from `since` until they were next read. */
 export interface CountedRequests {
@@ -9,14 +17,70 @@ export interface CountedRequests {
   readonly traffic: Traffic;
 }
 
-export const showsErrors = ({ errors, requests }: Pick<Traffic, "errors" | "requests">): boolean =>
-  errors > 0 && errors >= 0.1 * requests;
+/** What this member has counted at the entrances, which is in no row. */
+export interface RecentCounts {
+  readonly now: number;
+  /** The newest first. None once a service has had only successes for some seconds. */
+  readonly countsOf?: ((service: string) => readonly CountedRequests[]) | undefined;
+}
+
+/** Without a later visitor, failed requests count for so long, as they do for the alert. */
+export const rememberedMs = 300_000;
+/** The entrances and a service's clients need a moment to follow a change. */
+export const settleMs = 5_000;
+
+export const listRecent = (id: string, { now, countsOf }: RecentCounts): readonly CountedRequests[] =>
+  (countsOf?.(id) ?? []).filter(({ since }) => now - since <= rememberedMs);
 
 export const sumCounts = (counts: readonly CountedRequests[]): Traffic =>
   counts.reduce((sum, { traffic }) => addTraffic(sum, traffic), noTraffic);
 
-/** The requests since a service has lacked another, if they show errors. The count with the first of them may have begun a round earlier. */
-export function findFailuresSince(counts: readonly CountedRequests[], lackedAt: number): Traffic | undefined {
-  const total = sumCounts(counts.filter(({ since }) => since >= lackedAt - roundMs));
-  return showsErrors(total) ? total : undefined;
+export const countLastRequests = ({ errors, requests }: Pick<Traffic, "errors" | "requests">): string =>
+  requests === 1 ? "its last request" : `${errors} of its last ${requests} requests`;
+
+/** The requests that show a service to fail its visitors. `counts` are those of {@link listRecent}. */
+export function findFailures(world: World, id: string, counts: readonly CountedRequests[]): Traffic | undefined {
+  if (counts.length === 0) return undefined;
+  return findFailuresSinceStop(world, id, counts) ?? findFailuresSinceChange(world, id, counts);
+}
+
+/** Stands in for a visit, in `decideServing`. */
+export function recallVisit(world: World, id: string, recent: RecentCounts, reader: Identity): Visit | undefined {
+  const visitors = findFailures(world, id, listRecent(id, recent));
+  if (visitors === undefined || listToVisit(world, [id], recent.now).length === 0) return undefined;
+  return visitFor(reader, { visitors, frontPages: [] });
+}
+
+/** Since a service has lacked another. The count with the first errors may have begun a round earlier, so its successes prove nothing. */
+export function findFailuresSince(world: World, counts: readonly CountedRequests[], lackedAt: number): Traffic | undefined {
+  const relevant = counts.filter(({ since }) => since >= lackedAt - roundMs);
+  const total = sumCounts(relevant);
+  const early = sumCounts(relevant.filter(({ since }) => since < lackedAt));
+  const earlySuccesses = early.requests - early.errors;
+  return failsVisitors(world, { ...total, requests: total.requests - earlySuccesses }) ? total : undefined;
+}
+
+/** While a service that it needs is stopped, the errors are not those of an outage that has ended, so no change excuses them. */
+function findFailuresSinceStop(world: World, id: string, counts: readonly CountedRequests[]): Traffic | undefined {
+  const needs = [...listNeeded(world, id)].flatMap((needed) => world.get(services, needed) ?? []);
+  const stopTimes = needs.filter(({ row }) => endsUpStopped(row)).map(({ at }) => at);
+  return stopTimes.length === 0 ? undefined : findFailuresSince(world, counts, Math.min(...stopTimes));
+}
+
+function findFailuresSinceChange(world: World, id: string, counts: readonly CountedRequests[]): Traffic | undefined {
+  const changedAt = findLastChange(world, id);
+  const sinceChange = counts.filter(({ since }) => since >= changedAt);
+  const settled = sinceChange.filter(({ since }) => since >= changedAt + settleMs);
+  // The first errors after a change are excused only by a request that has succeeded with them or after them.
+  const lastSuccess = sinceChange.findIndex(({ traffic }) => traffic.errors < traffic.requests);
+  const unexcused = lastSuccess < 0 ? sinceChange : sinceChange.slice(0, lastSuccess);
+  const total = sumCounts(unexcused.length > settled.length ? unexcused : settled);
+  return failsVisitors(world, total) ? total : undefined;
+}
+
+/** Errors from before a change of the routes, or of an instance that the service may need, are those of an outage that has ended. */
+function findLastChange(world: World, id: string): number {
+  const instances = listCompanions(world, id).flatMap((each) => listActive(world, each));
+  const times = instances.filter((instance) => isReady(world, instance)).map(({ at }) => at);
+  return Math.max(world.get(routings, id)?.at ?? 0, ...times);
 }

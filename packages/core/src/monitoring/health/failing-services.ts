@@ -4,16 +4,7 @@
  */
 import { toOutage, type Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
-import {
-  decideServing,
-  findFailingRequests,
-  isHeldBack,
-  isStopped,
-  listCompanions,
-  listToVisit,
-  visitFor,
-  type Visit,
-} from "../../delivery/application/serving.ts";
+import { decideServing, isHeldBack, isStopped, listCompanions, visitFor } from "../../delivery/application/serving.ts";
 import { endsUpStopped, isPreview, services } from "../../delivery/application/state.ts";
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { routings } from "../../delivery/routing/state.ts";
@@ -27,32 +18,22 @@ import { hasReadyInstance, isDown, listNeeded } from "../../scheduling/workload/
 import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { isReady } from "../../workloads/placement/instances.ts";
 import { isUnready } from "../../workloads/placement/state.ts";
 import { alertRuleTable } from "../alert-rule/rules.ts";
 import { alerts, isCovered, silencePatterns } from "../alert/state.ts";
 import { maySeeThing } from "../finding/visibility.ts";
-import { findFailuresSince, sumCounts, type CountedRequests } from "./failed-requests.ts";
+import { countLastRequests, findFailures, listRecent, type RecentCounts } from "./failed-requests.ts";
 import { hasFault, isInterrupted, listActive } from "./interruptions.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { buildReason, withStatus } from "./wording.ts";
 
-/** What this member has counted at the entrances, which is in no row. */
-export interface RecentTraffic {
-  readonly now: number;
+export interface RecentTraffic extends RecentCounts {
   /** Changes when the counts may have. */
   readonly version: number;
-  /** The newest requests. None once a service has had only successes for some seconds. */
-  readonly countsOf: (service: string) => readonly CountedRequests[];
+  readonly countsOf: NonNullable<RecentCounts["countsOf"]>;
 }
 
 const routeFailing = "route-failing";
-/** Without a later visitor, failed requests count for so long, as they do for the alert. */
-const rememberedMs = 300_000;
-/** The entrances and a service's clients need a moment to follow a change. */
-const settleMs = 5_000;
-/** Fewer may be an accident. */
-const errorsMin = 3;
 const namedMax = 3;
 
 export function withFailingServices(world: World, verdict: Verdict, traffic: RecentTraffic, reader: Identity): Verdict {
@@ -146,26 +127,12 @@ function describeDown(world: World, { id, outlook, why }: Outage): string {
 }
 
 function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {
-  const visit = recallErrorsSinceStop(world, id, traffic, reader) ?? recallFailingVisit(world, id, traffic, reader);
-  if (visit === undefined || isLeftToAlerts(world, routeFailing, id) || areErrorsExplained(world, id, traffic.now))
+  const failures = findFailures(world, id, listRecent(id, traffic));
+  if (failures === undefined || isLeftToAlerts(world, routeFailing, id) || areErrorsExplained(world, id, traffic.now))
     return undefined;
-  const why = `${fullNameOf(world, id)} ${describeErrors(visit.visitors)}`;
+  const { visitors } = visitFor(reader, { visitors: failures, frontPages: [] });
+  const why = `${fullNameOf(world, id)} ${describeErrors(visitors)}`;
   return toOutage(world, id, { rule: routeFailing, why, outlook: "failing" });
-}
-
-function recallFailingVisit(world: World, id: string, traffic: RecentTraffic, reader: Identity): Visit | undefined {
-  const visit = recallErrors(world, id, traffic, reader);
-  return findFailingRequests(world, id, visit) && visit;
-}
-
-/** While a service that it needs is stopped, the errors are not those of an outage that has ended, so no change excuses them. */
-function recallErrorsSinceStop(world: World, id: string, traffic: RecentTraffic, reader: Identity): Visit | undefined {
-  const recent = listRecent(id, traffic);
-  if (recent.length === 0) return undefined;
-  const stopped = [...listNeeded(world, id)].filter((needed) => isStoppedService(world, needed));
-  const stopTimes = stopped.flatMap((needed) => world.get(services, needed)?.at ?? []);
-  const visitors = stopTimes.length === 0 ? undefined : findFailuresSince(recent, Math.min(...stopTimes));
-  return visitors && toVisit(visitors, reader);
 }
 
 /** Only the operator's own word or act excuses failed requests. Another outage does not, and neither does a stop of another service. */
@@ -179,49 +146,12 @@ function areErrorsExplained(world: World, id: string, now: number): boolean {
   );
 }
 
-/** The visit that the counted requests stand for, if enough of them have failed. It costs the service no request. */
-export function recallVisit(
-  world: World,
-  id: string,
-  traffic: Omit<RecentTraffic, "version">,
-  reader: Identity,
-): Visit | undefined {
-  const visit = recallErrors(world, id, traffic, reader);
-  return visit === undefined || listToVisit(world, [id], traffic.now).length === 0 ? undefined : visit;
-}
-
-/** Also while something that the service needs is down or stopped. */
-function recallErrors(world: World, id: string, traffic: Omit<RecentTraffic, "version">, reader: Identity): Visit | undefined {
-  const recent = listRecent(id, traffic);
-  if (recent.length === 0) return undefined;
-  const changedAt = findLastChange(world, id);
-  const sinceChange = recent.filter(({ since }) => since >= changedAt);
-  const settled = sinceChange.filter(({ since }) => since >= changedAt + settleMs);
-  // The first errors after a change are excused only by a request that has succeeded with them or after them.
-  const lastSuccess = sinceChange.findIndex((count) => count.traffic.errors < count.traffic.requests);
-  const unexcused = lastSuccess < 0 ? sinceChange : sinceChange.slice(0, lastSuccess);
-  return toVisit(sumCounts(unexcused.length > settled.length ? unexcused : settled), reader);
-}
-
-const listRecent = (id: string, { now, countsOf }: Omit<RecentTraffic, "version">): readonly CountedRequests[] =>
-  countsOf(id).filter(({ since }) => now - since <= rememberedMs);
-
-const toVisit = (visitors: Traffic, reader: Identity): Visit | undefined =>
-  visitors.errors < errorsMin ? undefined : visitFor(reader, { visitors, frontPages: [] });
-
 /** The client may be the only visitor or a scanner, which only a person can tell apart. */
 function describeErrors(visitors: Traffic): string {
-  const { errors, requests, failedPaths = [] } = visitors;
-  const who = failsForOneClient(visitors) ? ", all from one client" : "";
+  const { errors, failedPaths = [] } = visitors;
+  const who = errors > 1 && failsForOneClient(visitors) ? ", all from one client" : "";
   const where = failedPaths.length > 0 ? `, at ${failedPaths.join(" and ")}` : "";
-  return `has failed ${errors} of its last ${requests} requests${who}${where}`;
-}
-
-/** Errors from before a change of the routes, or of an instance that the service may need, are those of an outage that has ended. */
-function findLastChange(world: World, id: string): number {
-  const instances = listCompanions(world, id).flatMap((each) => listActive(world, each));
-  const times = instances.filter((instance) => isReady(world, instance)).map(({ at }) => at);
-  return Math.max(world.get(routings, id)?.at ?? 0, ...times);
+  return `has failed ${countLastRequests(visitors)}${who}${where}`;
 }
 
 /** Whether an alert names the service already, or the operator wants to hear nothing of it. */

@@ -9,7 +9,7 @@ import type { LastLinesShown } from "../../workloads/placement/failure.ts";
 import type { Conditions } from "../alert-rule/rules.ts";
 import type { TrafficSeries } from "../telemetry/routes.ts";
 import type { History, Logged } from "./history.ts";
-import type { RecentTraffic } from "../health/failing-services.ts";
+import type { RecentCounts } from "../health/failed-requests.ts";
 import type { Link } from "./shapes.ts";
 
 export interface Inquiry {
@@ -25,13 +25,15 @@ export interface Inquiry {
     lastMs: number,
   ) => (Pick<TrafficSeries, "times" | "requests" | "errors"> & Partial<TrafficSeries>) | undefined;
   /** The newest requests, which the series has only after its next steps. An alert comes late enough without them. */
-  readonly countsOf?: RecentTraffic["countsOf"] | undefined;
+  readonly countsOf?: RecentCounts["countsOf"];
   /** Why this service or workload fails. Undefined if it does not, or if the question came from its own rules. */
   readonly explainWork: (id: string) => Explanation | undefined;
 }
 
 /** So far back the rules read the entrances' counts. */
 export const countsMs = 3_600_000;
+/** The entrances are read once in each step, so a step's figures are of some time within a step before and after its start. */
+export const stepMs = 10_000;
 
 export interface Explanation {
   /** From the symptom to the cause. */
@@ -41,6 +43,8 @@ export interface Explanation {
   readonly isLikely?: boolean;
   readonly note?: string | undefined;
   readonly undo?: string | undefined;
+  /** The undo would discard what has been written since, so it is offered only for a strong suspicion. */
+  readonly undoReplacesData?: boolean;
   readonly next?: string | undefined;
   readonly lastLines?: LastLinesShown | undefined;
   /** `down`: nothing of it serves. Then come the default, `partial` for what only some visitors notice, and `mild`: it serves as before. */

@@ -50,7 +50,7 @@ interface Findings {
 }
 
 const othersMax = 8;
-/** Beside a cause that is known. */
+/** Beside a likely cause. A proven one has none. */
 const coincidencesMax = 3;
 
 export function explain({ thing, index, ...given }: Question): Why | Rejection {
@@ -76,15 +76,6 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
   const note = chooseNote(first, things, inquiry);
   const chain = first?.links ?? [link(things[0] ?? "", describeHealth(subject, inquiry))];
   const isExplained = first !== undefined && first.cause !== "unknown";
-  const nearby = listCoincidences([...things, ...chain.map((each) => each.thing)], chain, inquiry).slice(
-    0,
-    isExplained ? coincidencesMax : undefined,
-  );
-  const rivals = (first?.rivals ?? []).filter((rival) => chain.every((each) => each.index !== rival.index));
-  const coincidences = [
-    ...new Set(rivals.map((rival) => nearby.find(({ index: entry }) => entry === rival.index) ?? rival)),
-    ...nearby.filter((each) => rivals.every((rival) => rival.index !== each.index)),
-  ];
   // What ends in the same cause is no further finding.
   const ends = new Set([gravest?.links.at(-1)?.index ?? gravest?.links.at(-1)?.text]);
   const hasNewEnd = ({ links }: Explanation): boolean => ends.size < ends.add(links.at(-1)?.index ?? links.at(-1)?.text).size;
@@ -110,10 +101,28 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
         : { ...lastLines, fullName: fullNameOfPart(inquiry.world, lastLines.instance) ?? lastLines.instance },
     undo: first?.undo ?? null,
     next: first?.undo === undefined ? (first?.next ?? null) : null,
-    coincidences: coincidences.map(withRelation("coincidence")),
+    coincidences: chooseCoincidences(first, things, chain, inquiry).map(withRelation("coincidence")),
     others: others.slice(0, othersMax).flatMap(({ links }) => links.slice(0, 1).map(withRelation("symptom"))),
     readFrom: inquiry.history.horizon,
   };
+}
+
+/** The rivals of a likely cause come first. */
+function chooseCoincidences(
+  first: Explanation | undefined,
+  things: readonly string[],
+  chain: readonly Link[],
+  inquiry: Inquiry,
+): readonly Link[] {
+  const isExplained = first !== undefined && first.cause !== "unknown";
+  if (isExplained && first.isLikely !== true) return [];
+  const all = listCoincidences([...things, ...chain.map((each) => each.thing)], chain, inquiry);
+  const nearby = isExplained ? all.slice(0, coincidencesMax) : all;
+  const rivals = (first?.rivals ?? []).filter((rival) => chain.every((each) => each.index !== rival.index));
+  return [
+    ...new Set(rivals.map((rival) => nearby.find(({ index }) => index === rival.index) ?? rival)),
+    ...nearby.filter((each) => rivals.every((rival) => rival.index !== each.index)),
+  ];
 }
 
 /** These hold during every ordinary start, until their rule's time has passed. The rules of instances tell a start from a failure. */
@@ -138,7 +147,7 @@ function chooseNote(first: Explanation | undefined, things: readonly string[], i
 function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {
   const suspect = findCause(
     things,
-    { at: inquiry.now, workedUntil: 0, clearedUntil: findFreshStart(things, inquiry) },
+    { at: inquiry.now, workedUntil: 0, servedAt: 0, clearedUntil: findFreshStart(things, inquiry) },
     [],
     inquiry,
   );

@@ -180,7 +180,7 @@ const dataReplacement: Reader = (logged, inquiry) => {
     kind: "restore",
     weight: weights.data,
     span: { from: logged.at, until: job?.endedAt ?? logged.at },
-    explanation: { next: `aether volume backup list ${name}`, ...explanation },
+    explanation: { next: `aether volume backup list ${name}`, ...explanation, undoReplacesData: true },
   };
 };
 

@@ -1,12 +1,21 @@
 /** What the entrances' counts show of a service whose instances are ready: errors, or requests that have begun to hang, be refused or be slow. */
+import { failsVisitors, hasFailingShare, listToVisit } from "../../delivery/application/serving.ts";
 import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { findFailuresSince, showsErrors, sumCounts, type CountedRequests } from "../health/failed-requests.ts";
-import { recallVisit } from "../health/failing-services.ts";
-import { because, countsMs, link, notBefore, rootOf, unknown, type Explanation, type Inquiry } from "./chain.ts";
+import {
+  countLastRequests,
+  findFailures,
+  findFailuresSince,
+  listRecent,
+  rememberedMs,
+  settleMs,
+  sumCounts,
+  type CountedRequests,
+} from "../health/failed-requests.ts";
+import { because, countsMs, link, notBefore, rootOf, stepMs, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { spanOfRelease } from "./definitions.ts";
 import { listEndedOutages } from "./ended-outages.ts";
 import { findErrorRun, findLastSuccess, type ErrorRun } from "./error-run.ts";
@@ -46,7 +55,7 @@ const percentOf = (count: number, { requests }: Totals): string => `${Math.round
 
 const symptoms: readonly Symptom[] = [
   {
-    shows: showsErrors,
+    shows: hasFailingShare,
     text: (step) => describeShare(step),
     mustBeNew: false,
   },
@@ -63,13 +72,7 @@ const symptoms: readonly Symptom[] = [
   { shows: ({ hung, requests }) => hung > requests, text: () => "has begun to leave most requests unanswered", mustBeNew: true },
 ];
 
-/** The entrances are read once in each step, so a step's figures are of some time within a step before and after its start. */
-const stepMs = 10_000;
 const freshMs = 60_000;
-/** Without a later visitor, the last requests are still shown for so long. */
-const rememberedMs = 600_000;
-/** The errors of a dependency's outage go on for a moment, until its clients have connected again. */
-const settleMs = 5_000;
 
 /** What the newest requests show. */
 interface Reading {
@@ -114,19 +117,14 @@ export function explainRequests(
 }
 
 /** Begins with the requests that have failed since the service has lacked this need. The series has them only some steps later. */
-export function withFailedRequests(
-  service: string,
-  need: Explanation,
-  { world, now, countsOf }: Inquiry,
-): Explanation | undefined {
-  const counts = (countsOf?.(service) ?? []).filter(({ since }) => now - since <= rememberedMs);
-  const total = findFailuresSince(counts, need.links[0]?.at ?? 0);
+export function withFailedRequests(service: string, need: Explanation, inquiry: Inquiry): Explanation | undefined {
+  const { world } = inquiry;
+  const total = findFailuresSince(world, listRecent(service, inquiry), need.links[0]?.at ?? 0);
   if (total === undefined) return undefined;
   return because(link(`app-service/${service}`, `${fullNameOf(world, service)} ${describeCounts(total)}`), need);
 }
 
-const describeCounts = ({ errors, requests }: Totals): string =>
-  `has answered ${requests === 1 ? "its last request" : `${errors} of its last ${requests} requests`} with an error`;
+const describeCounts = (totals: Totals): string => `has answered ${countLastRequests(totals)} with an error`;
 
 const describeShare = (totals: Totals): string => `answers ${percentOf(totals.errors, totals)} of its requests with an error`;
 
@@ -150,8 +148,8 @@ export function describeEndedErrors(id: string, inquiry: Inquiry): string | unde
 }
 
 function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | undefined {
-  const { now, countsOf } = inquiry;
-  const counts = (countsOf?.(service) ?? []).filter(({ since }) => now - since <= rememberedMs);
+  const { world, now, countsOf } = inquiry;
+  const counts = listRecent(service, inquiry);
   const recalled = recallStep(service, counts, inquiry);
   const series = readSteps(service, inquiry);
   const steps = [...series, ...(recalled === undefined ? [] : [recalled])];
@@ -170,7 +168,7 @@ function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | 
   const isFresh = steps.some(({ at }) => now - at <= freshMs);
   const reading = { symptom, newest, text: symptom.text(newest), workedUntil, servedAt: workedUntil - stepMs, isFresh };
   const failing = series.slice(lastGood + 1);
-  if (symptom.shows !== showsErrors) return { ...reading, run: { state: "lasting", at: (failing[0] ?? newest).at } };
+  if (symptom.shows !== hasFailingShare) return { ...reading, run: { state: "lasting", at: (failing[0] ?? newest).at } };
 
   const failed = counts.filter(({ since, traffic }) => traffic.errors > 0 && (since >= workedUntil || since === recalled?.at));
   // While only some requests fail, one that succeeds ends nothing.
@@ -185,6 +183,9 @@ function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | 
     settleMs: recalled === undefined ? settleMs : 0,
     lastSuccessAt,
   });
+  // The series lags behind the counts, and tells no clients apart. So where there are counts, it only dates a failure.
+  const isRefuted = countsOf !== undefined && recalled === undefined && !failsVisitors(world, sumCounts(counts));
+  if (run.state === "lasting" && isRefuted) return undefined;
   const from = run.state === "lasting" ? run.at : newest.at;
   const lastGoodCount = counts.find(({ since, traffic }) => since < from && traffic.requests > 0 && traffic.errors === 0);
   return {
@@ -203,14 +204,11 @@ function notBeforeRelease(effect: Link, service: string, cause: Explanation, { w
 }
 
 /** The failed requests by which `aether health` goes, as one step that is dated by the newest of them. */
-function recallStep(service: string, counts: readonly CountedRequests[], { world, caller, now }: Inquiry): Step | undefined {
-  const visit = recallVisit(world, service, { now, countsOf: () => counts }, caller);
+function recallStep(service: string, counts: readonly CountedRequests[], { world, now }: Inquiry): Step | undefined {
+  const failures = findFailures(world, service, counts);
   const newest = counts.find(({ traffic }) => traffic.errors > 0);
-  if (visit === undefined || newest === undefined) return undefined;
-  const { requests, errors } = visit.visitors;
-  const step = { at: newest.since, requests, errors, clientErrors: 0, hung: 0, medianMs: null };
-  // It has no other figures, so it must not hide a step that shows another symptom.
-  return showsErrors(step) ? step : undefined;
+  if (failures === undefined || newest === undefined || listToVisit(world, [service], now).length === 0) return undefined;
+  return { at: newest.since, requests: failures.requests, errors: failures.errors, clientErrors: 0, hung: 0, medianMs: null };
 }
 
 function readSteps(service: string, { trafficOf }: Inquiry): readonly Step[] {

@@ -37,7 +37,7 @@ export const Why = named(
     undo: NullOr(Text),
     /** What to do where there is nothing to take back. */
     next: NullOr(Text),
-    /** What has happened nearby at about that time, the newest first. The log does not show that it is a cause. */
+    /** What has happened nearby at about that time, the newest first. The log does not show that it is a cause. Empty if one is proven. */
     coincidences: Schema.Array(Link),
     /** What else is wrong with it. */
     others: Schema.Array(Link),

@@ -6,11 +6,11 @@
  *    worked, and rises if the failure's own words name it.
  * 3. A look with `exec` is no suspect beside a restore or a changed secret. A restore after the onset takes its place too: it has replaced
  *    what the command may have changed, and the failure goes on. But a restore with which the subject has worked yields to a later look.
- * 4. A session in an instance that is gone is a suspect only if nothing else is. One after which requests have succeeded counts less.
+ * 4. A session in an instance that is gone is a suspect only if nothing else is.
  * 5. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
  *    names it and there is no other suspect. Otherwise it is *likely*.
- * 6. Two rules come before all scores. A change after which a request has succeeded is no suspect beside a later change. And the subject's
- *    release that has not answered well yet, after one that did, ranks above every earlier change.
+ * 6. Two rules come before all scores. A change after which a request has succeeded is no suspect, and remains a coincidence. And the
+ *    subject's release that has not answered well yet, after one that did, ranks above every earlier change.
  * 7. A close runner-up is named, and the answer then has no undo that replaces data.
  */
 import { deployments } from "../../delivery/deployment/state.ts";
@@ -18,7 +18,7 @@ import { deploymentId } from "../../delivery/release/release.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
-import { likely, reword, rootOf, withNote, type Explanation, type Inquiry } from "./chain.ts";
+import { countsMs, likely, reword, rootOf, stepMs, withNote, type Explanation, type Inquiry } from "./chain.ts";
 import type { Evidence, Onset } from "./evidence.ts";
 import { isHappening, readHappening, type Happening } from "./happenings.ts";
 import { topicOfThing, type Logged } from "./history.ts";
@@ -34,8 +34,6 @@ interface Suspect {
   readonly isIndirect?: boolean | undefined;
   /** The subject has worked after it had its whole effect. */
   readonly hasWorkedSince?: boolean;
-  /** A request has succeeded after it had its whole effect. A running process alone may not have met the change yet. */
-  readonly hasServedSince?: boolean;
   /** A release of the subject, before which requests succeeded, and after which none did. */
   readonly isFailingRelease?: boolean;
   /** The stop or start of one instance, which is also a step of replacing its data. */
@@ -46,8 +44,6 @@ const indexOf = ({ explanation }: Suspect): number => explanation.links[0]?.inde
 
 const scoresOfEvidence = { circumstantial: 1, direct: 0.8, conclusive: 1.5, outage: 7 };
 const namedFactor = 3;
-/** For a look after which requests have succeeded. It then weighs about as much as a restart. */
-const servedFactor = 0.3;
 /** A suspect's score is halved once the subject has worked with it for so long. After ten minutes a ninth is left. */
 const halvedAfterMs = 10_000;
 const lookBackMs = 3_600_000;
@@ -92,17 +88,20 @@ export function findCause(
 function withRunnerUp(explanation: Explanation, rivals: readonly Suspect[]): Explanation {
   const [runnerUp] = rivals.flatMap((rival) => (rival.isInstanceOrder === true ? [] : (rootOf(rival.explanation) ?? [])));
   if (runnerUp === undefined) return explanation;
-  const replacesData = explanation.undo?.startsWith("aether volume restore ") === true;
-  return {
-    ...withNote(explanation, `this may be the cause instead: ${runnerUp.text}`),
-    undo: replacesData ? undefined : explanation.undo,
-  };
+  return withNote(withoutDataUndo(explanation), `this may be the cause instead: ${runnerUp.text}`);
 }
+
+const withoutDataUndo = (explanation: Explanation): Explanation =>
+  explanation.undoReplacesData === true ? { ...explanation, undo: undefined } : explanation;
 
 const isSame = (one?: Link, other?: Link): boolean => one?.index === other?.index && one?.thing === other?.thing;
 
 function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry): readonly Suspect[] {
-  const birth = findBirth(things, inquiry);
+  const subject = serviceIdOf(inquiry.world, topicOfThing(things[0] ?? "").replace(/^work\//, ""));
+  const birth = findBirth(subject, inquiry);
+  // One instance may fail for a change while the others serve. But data with which any has served is not to be replaced.
+  const hasServedSince = ({ kind, span }: Happening, { at }: Logged): boolean =>
+    (onset.servedAt ?? (kind === "restore" ? findServedAt(subject, inquiry) : 0)) > (span?.until ?? at);
   const earliest = Math.max(birth.at, (onset.workedUntil || onset.at) - lookBackMs);
   const isInTime = ({ at, index }: Logged): boolean =>
     at >= earliest &&
@@ -120,14 +119,19 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
     );
     return newest.flatMap((logged) => {
       const happening = readHappening(logged, inquiry);
-      const suspect = happening && weigh(happening, logged, tie, onset);
-      return suspect === undefined || suspect.score === 0 ? [] : suspect;
+      if (happening === undefined || hasServedSince(happening, logged)) return [];
+      const suspect = weigh(happening, logged, tie, onset);
+      return suspect === undefined || suspect.score < scoreMin ? [] : suspect;
     });
   });
-  const lastIndex = Math.max(...suspects.map(indexOf));
-  const isSuperseded = (suspect: Suspect): boolean => suspect.hasServedSince === true && indexOf(suspect) < lastIndex;
-  const remaining = suspects.filter((suspect) => !isSuperseded(suspect) && suspect.score >= scoreMin);
-  return withoutIndirect(rankLooks(remaining, dependencies, inquiry));
+  return withoutIndirect(rankLooks(suspects, dependencies, inquiry));
+}
+
+/** For an onset that does not come from requests. */
+function findServedAt(service: string, { trafficOf }: Inquiry): number {
+  const { times = [], requests = [], errors = [] } = trafficOf(service, countsMs) ?? {};
+  const lastGood = times.findLast((_, step) => (requests[step] ?? 0) > 0 && errors[step] === 0);
+  return lastGood === undefined ? 0 : lastGood - stepMs;
 }
 
 function withoutIndirect(suspects: readonly Suspect[]): readonly Suspect[] {
@@ -187,28 +191,23 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
   // Nobody may have tried the subject for a while. That time counts too, but less, and only up to a point.
   const untriedMs = Math.min(lookBackMs, Math.max(0, onset.at - Math.max(until, onset.workedUntil)));
   const recency = 1 / (1 + Math.sqrt((workedMs + untriedMs / 20) / halvedAfterMs));
-  const hasServedSince = (onset.servedAt ?? 0) > until;
-  const isHarmlessSession = happening.kind === "look" && hasServedSince;
-  // An undo would replace data that the subject is not even known to use.
-  const isUndoRash = happening.kind === "restore" && tie.isNeeded !== true;
-  const offered = isUndoRash ? { ...explanation, undo: undefined } : explanation;
+  // The subject is not even known to use the data of what it does not need.
+  const offered = tie.isNeeded === true ? explanation : withoutDataUndo(explanation);
   return {
     explanation: tie.way === undefined ? offered : reword(offered, (text) => `${text} (${tie.way})`),
-    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1) * (isHarmlessSession ? servedFactor : 1),
+    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1),
     isNamed,
     kind: happening.kind,
     isIndirect: happening.isIndirect,
     hasWorkedSince: workedMs > 0,
-    hasServedSince,
     isFailingRelease: tie.isOwn === true && logged.event.type === "DeploymentRequested" && hasServedOnlyBefore(until, onset),
     isInstanceOrder: logged.event.type === "ServiceSlotsStopped",
     strength: "circumstantial",
   };
 }
 
-/** When the first of `things` began to run. What came before is its setup. */
-function findBirth([thing = ""]: readonly string[], { world }: Inquiry): { readonly at: number; readonly index: number } {
-  const id = serviceIdOf(world, topicOfThing(thing).replace(/^work\//, ""));
+/** When a service or workload began to run. What came before is its setup. */
+function findBirth(id: string, { world }: Inquiry): { readonly at: number; readonly index: number } {
   const first = world.get(deployments, deploymentId(id, 1))?.row;
   if (first !== undefined) return { at: first.timeline.find(({ what }) => what === "completed")?.at ?? first.since, index: 0 };
   return { at: 0, index: world.get(workloads, id)?.row.created ?? 0 };

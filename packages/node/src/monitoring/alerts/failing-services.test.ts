@@ -53,11 +53,14 @@ describe("failing requests", () => {
     expect(headlines).toEqual([failure, failure, "tenant acme has no alert"]);
   });
 
-  it.each([
-    ["most requests are served", client(0, 50, { errors: 5 })],
-    ["only two have failed", client(0, 2, { errors: 2 })],
-  ])("do not count if %s", async (_, traffic) => {
-    expect(askHealth(await serving(), traffic).status).toBe("healthy");
+  it("do not count if most requests are served", async () => {
+    expect(askHealth(await serving(), client(0, 50, { errors: 5 })).status).toBe("healthy");
+  });
+
+  it("count from the first one", async () => {
+    expect(askHealth(await serving(), client(0, 1, { errors: 1, path: "/pay" })).headline).toBe(
+      "shop/web has failed its last request, at /pay",
+    );
   });
 
   it("do not count from before a release, or from before a restart of the database", async () => {

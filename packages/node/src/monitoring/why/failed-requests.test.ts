@@ -1,13 +1,14 @@
 /** `aether why` for failed requests: which of them belong to the present failure, and when a command in an instance explains them. */
+import { decideServing } from "@aether/core/internal/delivery/application/serving";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
+import { recallVisit, type CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { VolumeJobEnded, VolumeJobRequested } from "@aether/core/internal/storage/job/events";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
-import { WhySite } from "./testing/why-site.ts";
+import { unready, WhySite } from "./testing/why-site.ts";
 
 const cache = '[[services]]\nname = "cache"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\n';
 const withCache = (release: number): string => serviceText(release, 'uses = ["cache"]') + cache;
@@ -31,9 +32,14 @@ class VisitedSite extends WhySite {
     await this.pass(1_000);
   }
 
-  /** One count that has both. */
-  async visitMixed(requests: number, errors: number): Promise<void> {
-    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors } });
+  /** One count that has both. With `byClient`, one client has got all the errors and another the rest. */
+  async visitMixed(requests: number, errors: number, byClient = false): Promise<void> {
+    const client = { latency: noTraffic.latency, hung: 0 };
+    const clients = [
+      { ...client, requests: errors, errors },
+      { ...client, requests: requests - errors, errors: 0 },
+    ];
+    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors, ...(byClient && { clients }) } });
     await this.pass(1_000);
   }
 
@@ -52,6 +58,49 @@ async function afterExec(text: string): Promise<VisitedSite> {
   await site.pass(20_000);
   return site;
 }
+
+function askHealth({ world, clock, countsOf }: VisitedSite): string {
+  const { reasons } = withFailingServices(world, evaluateHealth(world, 1), { now: clock.now(), version: 0, countsOf }, operator);
+  return reasons.map(({ summary }) => summary).join("\n");
+}
+
+describe("health, why and the lists agree", () => {
+  async function expectAll(site: VisitedSite, fails: boolean): Promise<void> {
+    const { world, clock, countsOf } = site;
+    const visit = recallVisit(world, "web", { now: clock.now(), countsOf }, operator);
+    expect({
+      health: askHealth(site).includes("shop/web has failed"),
+      why: (await site.chain("shop")).includes("with an error"),
+      lists: decideServing(world, ["web"], new Map([["web", visit]]), clock.now()).state === "down",
+    }).toEqual({ health: fails, why: fails, lists: fails });
+  }
+
+  it.each([
+    [1, 1, true],
+    [2, 8, true],
+    [3, 20, false],
+    [1, 5_000, false],
+  ])("on %i errors in %i requests", async (errors, requests, fails) => {
+    const site = await afterExec(serviceText(1));
+    await site.visitMixed(requests, errors);
+    await expectAll(site, fails);
+  });
+
+  it("on a client who provokes errors while others are served", async () => {
+    const site = await afterExec(serviceText(1));
+    await site.visitMixed(35, 30, true);
+    await expectAll(site, false);
+  });
+
+  it("on when errors are forgotten", async () => {
+    const site = await afterExec(serviceText(1));
+    await site.visit(4, 500);
+    await site.pass(280_000);
+    await expectAll(site, true);
+    await site.pass(40_000);
+    await expectAll(site, false);
+  });
+});
 
 describe("after requests have failed while a used service was stopped", () => {
   async function afterOutage(before?: VisitedSite): Promise<VisitedSite> {
@@ -129,16 +178,6 @@ describe("in the first seconds after a change of the routes, health and why", ()
     await site.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
     await site.order("SetRoutingMaintenance", "web", { maintenance: null });
     return site;
-  }
-
-  function askHealth({ world, clock, countsOf }: VisitedSite): string {
-    const { reasons } = withFailingServices(
-      world,
-      evaluateHealth(world, 1),
-      { now: clock.now(), version: 0, countsOf },
-      operator,
-    );
-    return reasons.map(({ summary }) => summary).join("\n");
   }
 
   it("both name failures that follow a success", async () => {
@@ -305,6 +344,29 @@ describe("of two changes", () => {
       expect(chain.at(-1)?.index).toBeGreaterThan(servedIndex);
     },
   );
+
+  it.each(["restore", "release of a used service", "changed secret", "exec"])(
+    "the only one (%s) is merely listed if a request succeeded after it",
+    async (kind) => {
+      const site = await serving();
+      await changes[kind]?.(site);
+      await site.pass(2_000);
+      await site.visit(1, 200);
+      await site.visit(5, 500);
+      const { cause, undo, coincidences } = await site.ask("shop");
+      expect([cause, undo]).toEqual(["unknown", null]);
+      expect(coincidences).not.toEqual([]);
+    },
+  );
+
+  it("a restore after which a request succeeded is not blamed for a failing check either", async () => {
+    const site = await serving();
+    site.restore();
+    await site.pass(20_000);
+    await site.visit(1, 200);
+    await site.fail("web-r1", unready("500"));
+    expect(await site.ask("shop")).toMatchObject({ cause: "unknown", undo: null });
+  });
 
   it("a release that has never answered well comes first, and an untried restore before it is named too", async () => {
     const site = await serving();

@@ -84,7 +84,7 @@ describe("a new address of an entrance", () => {
     const next = { when: "for all addresses", command: "aether ingress list" };
     const alert = { severity: "warning", summary: "", next, needsPerson: false, action: null, silenced: false } as const;
     site.apply([AlertRaised.of("entrance-address-changed:a1", { ...alert, noun: "entrance" })]);
-    return { site, ask, why: await ask("entrance-address-changed:a1") };
+    return { site, ask, alert, why: await ask("entrance-address-changed:a1") };
   }
 
   async function replace(site: CloudSite): Promise<void> {
@@ -115,9 +115,11 @@ describe("a new address of an entrance", () => {
   it.each(["its machine is being replaced", "its member has another machine"])(
     "comes with a replacement that is not listed as a revocation (%s)",
     async (reason) => {
-      const { site, ask } = await changeAddress(replace);
+      const { site, ask, alert } = await changeAddress(replace);
       site.apply([AgentRevoked.of("a1", { reason })]);
-      const { chain, coincidences } = await ask("a1");
+      // Only an answer without a proven cause has coincidences.
+      site.apply([AlertRaised.of("cpu:a1", { ...alert, noun: "agent" })]);
+      const { chain, coincidences } = await ask("cpu:a1");
       expect(textsOf(coincidences)).toContain("node a1 got a new machine, by ops");
       expect(textsOf([...chain, ...coincidences]).join()).not.toContain("revoked");
     },

@@ -302,17 +302,14 @@ describe("a service that is used", () => {
     );
   });
 
-  it("is a coincidence if it went down after a bad change of its user", async () => {
+  it("is not listed below the proven change of its user, after which it went down", async () => {
     const site = await running({}, { uses: ["db"] });
     await site.run("db");
     await site.run("web", onA1, { ...typo, uses: ["db"] });
     await site.fail("web", exited(127));
     await site.order("StopWorkload", "db");
-    const { chain, coincidences } = await site.ask("web");
-    expect([chain[2]?.text, coincidences[0]?.text]).toEqual([
-      expect.stringContaining("set command"),
-      "db was told to stop, by ops",
-    ]);
+    const { chain, certainty, coincidences } = await site.ask("web");
+    expect([chain[2]?.text, certainty, coincidences]).toEqual([expect.stringContaining("set command"), "proven", []]);
   });
 
   it("in a circle ends the chain", async () => {
