@@ -143,6 +143,11 @@ describe("a copy of an application", () => {
       ["sh", "-c", `postgres -c "archive_mode=on" -c archive_mode='on'; ls`],
       `sh -c postgres -c "archive_mode=off" -c archive_mode=off; ls`,
     ],
+    [
+      ["-c", "shared_preload_libraries=pglogical", "-c", "max_worker_processes=10"],
+      "-c shared_preload_libraries=pglogical -c max_worker_processes=0",
+    ],
+    [["-c", "max_worker_processes=10"], "-c max_worker_processes=10"],
     [["serve", "--no-archive-mode=1", "--archive-mode=online"], "serve --no-archive-mode=1 --archive-mode=online"],
   ])("has no option that lets PostgreSQL archive or subscribe: %j", (command, expected) => {
     const bench = new CopyBench(shop("", `command = ${JSON.stringify(command)}`));

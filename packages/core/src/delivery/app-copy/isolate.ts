@@ -37,6 +37,7 @@ const serviceReference = /(?<!\$)\$\{services:(?<name>[\w/-]+)(?<rest>[^{}]*)\}/
  */
 const archiveOption = serverOption("archive[-_]mode", "on|always|true|yes|1");
 const subscriberOption = serverOption("max[-_]logical[-_]replication[-_]workers", "[0-9]+");
+const workerOption = serverOption("max[-_]worker[-_]processes", "[0-9]+");
 
 /** Its first group is the name. The value may be in quotes, and may be a variable. */
 function serverOption(name: string, values: string): RegExp {
@@ -113,16 +114,20 @@ function isolateUses(template: Template, isolation: Isolation): Pick<Template, "
 }
 
 function withOwnTexts(template: Template, isolation: Isolation): Template {
+  const hasPglogical = listTexts(template).some(({ text }) => text.includes("pglogical"));
   const texts = listTexts(template).map((each) => {
     const takesSecrets = each.kind !== "word" || template.commandSecrets === true;
-    const text = withDetachedDatabase(takesSecrets ? withOwnSecrets(each.text, isolation) : each.text);
+    const text = withDetachedDatabase(takesSecrets ? withOwnSecrets(each.text, isolation) : each.text, hasPglogical);
     return { ...each, text: template.references === true ? withOwnServices(text, template, isolation) : text };
   });
   return withTexts(template, texts);
 }
 
-const withDetachedDatabase = (text: string): string =>
-  text.replaceAll(archiveOption, "$1=off").replaceAll(subscriberOption, "$1=0");
+/** pglogical subscribes with background workers. Other servers keep theirs. */
+function withDetachedDatabase(text: string, hasPglogical: boolean): string {
+  const detached = text.replaceAll(archiveOption, "$1=off").replaceAll(subscriberOption, "$1=0");
+  return hasPglogical ? detached.replaceAll(workerOption, "$1=0") : detached;
+}
 
 const withOwnSecrets = (text: string, { secretPaths }: Isolation): string =>
   text.replaceAll(secretPieces, (whole, inner: string = "") => {

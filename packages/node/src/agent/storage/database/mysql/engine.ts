@@ -2,6 +2,7 @@
 import type { Engine } from "../engine.ts";
 import { setPassword } from "../mariadb/password.ts";
 import { readBytes } from "../folder-files.ts";
+import { detachCopy } from "./detach.ts";
 
 const obstacle = "MySQL's image has no program that copies a running server, so its volume is backed up as any other";
 const refuse = () => Promise.reject(new Error(obstacle));
@@ -22,6 +23,7 @@ export const mysql: Engine = {
   readLog: refuse,
   releaseLog: refuse,
   stopKeepingLog: async () => undefined,
+  detachCopy,
   setPassword,
   prepare: refuse,
 };
