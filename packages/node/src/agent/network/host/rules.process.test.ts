@@ -139,6 +139,13 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await expectCalls(site.host("n1"), { "tcp:127.0.0.1:25000": "127.0.0.1", [`tcp:${node}:25000`]: "refused" });
   });
 
+  it("admits none of its programs for a subnet of allow_from around the node", async () => {
+    await obey("enforcing", [`${node.replace(/\d+$/, "0")}/24`]);
+    await expectCalls(site.host("n1"), { [`tcp:${node}:25000`]: "refused", [`tcp:${node}:27000`]: "refused" });
+    await obey("enforcing", [`${node}/32`]);
+    await expectCalls(site.host("n1"), { [`tcp:${node}:25000`]: node });
+  });
+
   it("leads the hosts of allow_from to an instance with an interface, and nobody else", async () => {
     const target = `tcp:${node}:27000`;
     await obey("enforcing", [lanAddresses.stranger, "10.0.0.0/8"]);

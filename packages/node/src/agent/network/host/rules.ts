@@ -3,7 +3,7 @@
  * addresses, leads published ports to instances, and masquerades what instances send out. It grants no access: without it, all
  * programs of the host are unidentified, and routers drop them. When enforcing, it also keeps those programs from tasks' ports on the node.
  */
-import { parseIp } from "@aether/core/internal/kernel/ip";
+import { parseIp, parseIpOrSubnet } from "@aether/core/internal/kernel/ip";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { admissionsOf, reachableGroups } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
@@ -108,16 +108,23 @@ function otherProgramRules({ own, allowFrom, instances }: NetworkPlan): readonly
   const ipv6Hosts = instances.flatMap(({ host }) => filterVersion(6, [host]));
   // Docker's proxy dials the container for some callers of a published port.
   const proxied = listContainerAddresses(instances.filter(({ ports }) => ports.some(({ published }) => published !== undefined)));
+  // These programs call from the node's own addresses, and a subnet admits no node.
+  const admitted = allowFrom.filter(isSingleAddress);
   return [
     "ct state != new accept",
     `ip daddr ${lastingRange} accept`,
     `ip saddr ${own.agent} meta skuid 0 accept`,
     ...ruleWith(ipv6Hosts, (list) => `ip6 daddr ${list} meta skuid 0 accept`),
     ...ruleWith(proxied, (list) => `ip daddr ${list} meta skuid 0 accept`),
-    ...filterVersion(4, allowFrom).map((subnet) => `ip saddr ${subnet} accept`),
-    ...filterVersion(6, allowFrom).map((subnet) => `ip6 saddr ${subnet} accept`),
+    ...filterVersion(4, admitted).map((address) => `ip saddr ${address} accept`),
+    ...filterVersion(6, admitted).map((address) => `ip6 saddr ${address} accept`),
     "jump private_ports",
   ];
+}
+
+function isSingleAddress(entry: string): boolean {
+  const subnet = parseIpOrSubnet(entry);
+  return subnet !== null && subnet.prefix === subnet.bits;
 }
 
 /** Closes the tasks' private ports on the node to the host's own programs. The table of private ports closes them to everybody else. */
