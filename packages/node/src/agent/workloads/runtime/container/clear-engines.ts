@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { failureMessage, nft, runTool } from "../tool.ts";
 import { docker, inspect } from "./docker/api.ts";
-import { removeHolderImage } from "./docker/holder.ts";
+import { removeAllSpares, removeHolderImage } from "./docker/holder.ts";
 import { dockerImages } from "./docker/images.ts";
 import { Images } from "./images.ts";
 import { isOwnNetwork } from "./networks.ts";
@@ -50,6 +50,7 @@ async function removePodmanChains(): Promise<void> {
 
 async function clearDocker(dataDir: string): Promise<void> {
   await new Images(dataDir, dockerImages).removeAll();
+  await failureMessage(removeAllSpares(dataDir));
   await failureMessage(removeHolderImage());
   const networks = await inspect<readonly { readonly Name: string }[]>("/networks");
   for (const { Name } of networks) if (isOwnNetwork(Name)) await failureMessage(docker("DELETE", `/networks/${Name}`));

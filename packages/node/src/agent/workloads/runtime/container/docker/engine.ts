@@ -26,7 +26,7 @@ import { readSubnets } from "./networks.ts";
 import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
 import { hasOwnInterface } from "../../own-interface.ts";
-import { createHolder, removeHolder, startHolder, startSpareHolder } from "./holder.ts";
+import { createHolder, removeHolder, removeLeftSpares, startHolder, startSpareHolder } from "./holder.ts";
 import { requireVlan } from "../../vlan.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
@@ -72,7 +72,10 @@ export class DockerEngine implements Engine {
 
   async probe(): Promise<string | null> {
     if (process.getuid?.() !== 0) return "only an agent that runs as root can use Docker; without root, install podman";
-    return lackOfUnified() ?? failureMessage(readDaemon().then(() => runTool("docker", ["--version"])));
+    const lack = lackOfUnified() ?? (await failureMessage(readDaemon().then(() => runTool("docker", ["--version"]))));
+    // An agent asks this before it offers to run a container, also if it has none yet.
+    if (lack === null) await failureMessage(removeLeftSpares(this.#dataDir));
+    return lack;
   }
 
   async prepare(task: Task): Promise<void> {

@@ -5,7 +5,15 @@ import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { Task } from "../../runtime.ts";
 import { dataDirOf, taskOf } from "../../testing/task.ts";
-import { createHolder, holderName, removeHolder, startHolder, startSpareHolder } from "./holder.ts";
+import {
+  createHolder,
+  holderName,
+  removeAllSpares,
+  removeHolder,
+  removeLeftSpares,
+  startHolder,
+  startSpareHolder,
+} from "./holder.ts";
 
 /** The containers of a daemon that only creates, starts, renames and removes them, and whether each runs. */
 const containers = new Map<string, boolean>();
@@ -19,7 +27,7 @@ const hostsFile = (): string => join(dataDirOf(old), "hosts");
 function carryOut(method: string | undefined, { pathname, searchParams }: URL): number {
   const [, , kind, name = "", verb] = pathname.split("/");
   const newName = searchParams.get("name") ?? "";
-  if (kind !== "containers") return 200;
+  if (kind !== "containers" || name === "json") return 200;
   if (name === "create") containers.set(newName, false);
   else if (!containers.has(name)) return 404;
   if (verb === "start") {
@@ -34,7 +42,9 @@ function carryOut(method: string | undefined, { pathname, searchParams }: URL): 
 
 const daemon = createServer(({ method, url = "" }, response) => {
   response.statusCode = carryOut(method, new URL(url, "http://localhost"));
-  response.end(JSON.stringify({ ApiVersion: "1.41", Id: "sha256:0", State: { Pid: 7 }, HostsPath: hostsFile() }));
+  if (url.includes("/containers/json"))
+    response.end(JSON.stringify([...containers.keys()].map((name) => ({ Names: [`/${name}`] }))));
+  else response.end(JSON.stringify({ ApiVersion: "1.41", Id: "sha256:0", State: { Pid: 7 }, HostsPath: hostsFile() }));
 });
 
 beforeEach(async () => {
@@ -93,4 +103,22 @@ it("the spare of an earlier agent is removed with the instance's holder", async 
   containers.set(spare, true);
   await removeHolder(next);
   expect([...containers]).toEqual([]);
+});
+
+it("a spare that an earlier agent has left is removed, and no holder or spare that is in use", async () => {
+  startSpareHolder(old);
+  await expect.poll(() => starts).toBe(1);
+  const [spare = ""] = containers.keys();
+  await createHolder({ ...next, slot: "1" });
+  containers.set("aether-web.0-000000-network", true);
+  const inUse = [...containers.keys()];
+  containers.set(spare.replace("web.0", "shop-db.0"), true);
+  await removeLeftSpares(dataDirOf(old));
+  expect([...containers.keys()]).toEqual(inUse);
+});
+
+it("a node that leaves removes the spare that still waits", async () => {
+  startSpareHolder(old);
+  await removeAllSpares(dataDirOf(old));
+  expect([starts, containers.size]).toEqual([1, 0]);
 });

@@ -5,7 +5,7 @@
  * A holder takes longer to start than the container. So while an instance stops for an update, a spare holder starts for its successor.
  */
 import { appendFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
@@ -39,8 +39,11 @@ const spares = new Map<string, Spare>();
 
 export const holderName = (task: Task): string => `${containerName(task)}-network`;
 
-const spareName = ({ workload, slot, folder }: Task): string =>
-  `${containerName({ id: `${workload}.${slot}`, folder: dirname(folder) })}-network`;
+const spareName = ({ workload, slot, folder }: Task): string => spareNameIn(dirname(folder), `${workload}.${slot}`);
+
+/** The digest of the tasks' folder tells it from the spare of another agent with the same daemon. */
+const spareNameIn = (tasksFolder: string, instance: string): string =>
+  `${containerName({ id: instance, folder: tasksFolder })}-network`;
 
 /** Resolves with the image's id. */
 export const ensureHolderImage = (): Promise<string> => (importing ??= importImage().finally(() => (importing = undefined)));
@@ -82,6 +85,23 @@ export function startSpareHolder(task: Task): void {
     void isStarted.then(() => succeeds(remove(name)));
   };
   spares.set(name, { config, isStarted, expiry: setTimeout(expire, spareMs).unref() });
+}
+
+/** A spare's expiry ends with the agent that has started it. This removes those that no successor is expected for. */
+export async function removeLeftSpares(dataDir: string): Promise<void> {
+  const filters = encodeURIComponent(JSON.stringify({ name: ["-network$"] }));
+  const holders = await inspect<readonly { readonly Names: readonly string[] }[]>(`/containers/json?all=1&filters=${filters}`);
+  for (const { Names } of holders) {
+    const [, name = "", instance = ""] = /^\/(aether-(.+)-\w+-network)$/.exec(Names[0] ?? "") ?? [];
+    if (name === spareNameIn(join(dataDir, "tasks"), instance) && !spares.has(name)) await remove(name);
+  }
+}
+
+/** For a node that leaves, to which no successor comes. */
+export async function removeAllSpares(dataDir: string): Promise<void> {
+  await Promise.all(spares.values().map(({ isStarted }) => isStarted));
+  spares.clear();
+  await removeLeftSpares(dataDir);
 }
 
 /** Whether a spare has become the task's holder. One with another host name or other DNS servers is removed. */
