@@ -272,6 +272,32 @@ it("a daemon without an order to the network stays if it has a routing socket op
   ]);
 });
 
+it("a daemon that has closed its routing socket stays, unless it serves or may not change the network", async () => {
+  const host = makeFakeRoot();
+  const { running } = addSystemd(host);
+  const daemons = [
+    { name: "linkd", program: "\u007fELF", capabilities: "0000000000001000", socket: 1 },
+    { name: "routes", program: "socket(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE)", capabilities: "000001ffffffffff", socket: 3 },
+    { name: "server", program: "\u007fELF", capabilities: "000001ffffffffff", socket: 3 },
+    { name: "worker", program: "\u007fELF", capabilities: "0000000000000400", socket: 1 },
+  ];
+  const files: Record<string, string> = {};
+  for (const [at, { name, program, capabilities, socket }] of daemons.entries()) {
+    const pid = 100 + at;
+    files[`etc/systemd/system/${name}.service`] = `[Service]\nExecStart=/opt/${name}\n[Install]\nWantedBy=multi-user.target`;
+    files[`opt/${name}`] = program;
+    host.write(`/proc/${pid}/cgroup`, `0::/system.slice/${name}.service\n`);
+    host.write(`/proc/${pid}/status`, `CapPrm:\t${capabilities}\n`);
+    mkdirSync(join(host.root, `proc/${pid}/fd`));
+    symlinkSync(`socket:[7${pid}]`, join(host.root, `proc/${pid}/fd/${socket}`));
+  }
+  const units = daemons.map(({ name }) => `${name}.service`);
+  await host.launch("install", signedBundle({ components: [filesComponent(files, units)] }));
+  const { kept } = await host.launch("remove");
+  expect([...running]).toEqual(["linkd.service", "routes.service"]);
+  expect(kept).toEqual([expect.stringContaining("could be cut off: linkd.service, routes.service")]);
+});
+
 it("a removal that takes the host's default route is undone", async () => {
   const host = await installedHost();
   const { enabled } = host.systemd;
