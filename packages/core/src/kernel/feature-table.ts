@@ -59,4 +59,5 @@ export const featureTable = {
   emptyVolumes: { level: 9, agents: true, title: "empty volumes of images that tie no instance to a node" },
   failedPlacements: { level: 9, title: "rollbacks that record the failed instance" },
   volumeNames: { level: 9, agents: true, title: "names of volumes on nodes" },
+  deletedHosts: { level: 9, agents: true, title: "backups that wait for no lock of a deleted machine" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -21,6 +21,7 @@ it("the plan says which way each volume comes back, and waits for the old cluste
   const made = await runPromise(provider.disks!.ensure({ name: "db", beside: instance.id, sizeGiB: 10, labels }));
   const old = {
     row: { name: cluster.name, configuration: { cloud } },
+    machineHosts: ["home-n1"],
     disks: new Map([["disk-000a", { made, isFormatted: true, state: "kept" }]]),
     volumes: new Map<string, object>([
       ["db.0.data", onDisk("disk-000a")],
@@ -32,14 +33,18 @@ it("the plan says which way each volume comes back, and waits for the old cluste
   const shell = { env: { HCLOUD_TOKEN: fakeDefaults.token, AETHER_HETZNER_ENDPOINT: served.url } } as unknown as Shell;
   const plan = () => planInheritance(old, { cluster: { name: cluster.name }, cloud }, shell);
 
-  expect((await plan()).refusal?.hint).toContain("--machines-only");
+  expect(await plan()).toMatchObject({ refusal: { hint: expect.stringContaining("--machines-only") }, deleted: undefined });
   await runPromise(provider.compute.delete(instance.id));
   expect(await plan()).toMatchObject({
     refusal: undefined,
+    deleted: { names: ["home-n1"] },
     lines: [
       "shop/db.0.data: from its disk disk-000a, as it is now",
       "files.0.data: from its newest backup, if it has one: disk-000b cannot be adopted",
       "cache.0.data: from its newest backup, if it has one",
     ],
   });
+  // An account in which nothing of the old cluster is found may be another.
+  await runPromise(provider.disks!.delete(made.ref));
+  expect(await plan()).toMatchObject({ refusal: undefined, deleted: undefined });
 });

@@ -1,6 +1,8 @@
 /** The part of a rebuild's plan that says what it takes over at the vendor, and which way each volume comes back. */
 import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { diskAtLocation } from "@aether/core/internal/storage/cloud-disk/order";
+import { deletedHostsMax } from "@aether/core/internal/storage/job/limits";
+import type { DeletedHosts } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { printable } from "../../base/terminal/printable.ts";
@@ -16,6 +18,8 @@ export interface InheritancePlan {
   readonly fields: object;
   readonly lines: readonly string[];
   readonly refusal: Failure | undefined;
+  /** Undefined without the vendor's proof. */
+  readonly deleted: DeletedHosts | undefined;
 }
 
 export async function planInheritance(old: BackedUpCluster, sections: Sections, shell: Shell): Promise<InheritancePlan> {
@@ -28,7 +32,10 @@ export async function planInheritance(old: BackedUpCluster, sections: Sections, 
     ...warnings.map((warning) => `warning: ${warning}`),
     ...(refusal === undefined ? [] : [`warning: ${refusal.message}; ${refusal.hint}`]),
   ];
-  return { fields: { adopts: resources.map(({ kind, name }) => ({ kind, name })), volumes }, lines, refusal };
+  // Another account would list no machine either, so the vendor must have shown something that the old cluster has made.
+  const areMachinesDeleted = refusal === undefined && resources.length + diskSizes.size > 0;
+  const deleted = areMachinesDeleted ? { names: old.machineHosts.slice(0, deletedHostsMax), offAt: Date.now() } : undefined;
+  return { fields: { adopts: resources.map(({ kind, name }) => ({ kind, name })), volumes }, lines, refusal, deleted };
 }
 
 async function askVendor(old: BackedUpCluster, sections: Sections, shell: Shell): Promise<Inheritance | null> {

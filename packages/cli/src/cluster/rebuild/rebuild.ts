@@ -65,7 +65,7 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   const newest = call.text("from-backup") === undefined ? old : await fetchNewest(recovery, shell);
-  const file = await beginOrResume({ call, shell }, recovery, old, sections);
+  const { file, deleted } = await beginOrResume({ call, shell }, recovery, old, sections);
   const firstSeen = await keepFirstSeen(firstSeenFile(shell.home, name), newest);
 
   const steps = new Steps(shell, true);
@@ -82,7 +82,7 @@ export const run: Run = async (call, shell) => {
 
   const connection = await connectContext(chooseContext(await readContexts(shell.home), name, undefined));
   const session = { api: connection.api, context: connection.context, call, shell };
-  await restoreApplications(session, steps, { recovery, old, newest, firstSeen }).finally(() => connection.close());
+  await restoreApplications(session, steps, { recovery, old, newest, firstSeen, deleted }).finally(() => connection.close());
   await rm(file);
   await rm(firstSeenFile(shell.home, name), { force: true });
   return exit.done;
@@ -106,31 +106,33 @@ function formatPlan(
   );
 }
 
-/** Returns the path of the new cluster's file. */
+/** `file` is the path of the new cluster's file. */
 async function beginOrResume(
   { call, shell }: { readonly call: Invocation; readonly shell: Shell },
   recovery: Recovery,
   old: BackedUpCluster,
   sections: Sections,
-): Promise<string> {
+): Promise<{ readonly file: string; readonly deleted: Origin["deleted"] }> {
   const folder = clusterFolder(shell.home, recovery.name);
   const file = join(folder.root, "rebuild.toml");
   const text = await renderWithSecrets(sections, recovery);
   const begun = await readIfThere(file);
   const living = await findLivingMembers(recovery, old.addresses, shell.home);
+  let deleted: Origin["deleted"];
   if (begun !== null && isResumable(recovery.name, await readJournal(folder.journal), begun === text, living)) {
     await confirm(shell, `this goes on with the unfinished rebuild of ${recovery.name}`, call.switched("yes"));
   } else {
     refuseLivingCluster(recovery.name, living);
     const inheritance = await planInheritance(old, sections, shell);
     if (inheritance.refusal !== undefined) throw inheritance.refusal;
+    deleted = inheritance.deleted;
     shell.err(`${formatPlan(old, sections, inheritance)}\n`);
     await confirm(shell, `this rebuilds ${recovery.name}, whose old machines must stay off`, call.switched("yes"));
     await setOldFolderAside(recovery.name, shell);
   }
   await saveSecrets(recovery, shell.home);
   await writeDurably(file, text, 0o600);
-  return file;
+  return { file, deleted };
 }
 
 async function restoreApplications(session: Session, { journal }: Steps, origin: Origin): Promise<void> {

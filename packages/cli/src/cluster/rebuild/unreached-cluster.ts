@@ -6,6 +6,7 @@
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { parseReplacedClusters, replacedClustersKey } from "@aether/core/internal/storage/backup/replaced-clusters";
+import type { DeletedHosts } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import { clientOf, once } from "../../base/context/api.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
@@ -26,6 +27,8 @@ export interface Origin {
   readonly newest: BackedUpCluster | null;
   /** The remote's newest commit when the first run began. Null if that could not read the remote. */
   readonly firstSeen: string | null;
+  /** Only the first run has this proof. */
+  readonly deleted: DeletedHosts | undefined;
 }
 
 /** What a rebuild expects as the remote's newest backup. */
@@ -51,7 +54,7 @@ export const fetchNewest = (recovery: Recovery, shell: Shell): Promise<BackedUpC
 
 export async function ignoreLaterBackups(
   { api, context }: Session,
-  { old, newest }: Origin,
+  { old, newest, deleted }: Origin,
   restored: readonly VolumeRecovery[],
 ): Promise<void> {
   const { settings } = clientOf(api);
@@ -61,7 +64,7 @@ export async function ignoreLaterBackups(
   if (ids.size === 0) return;
   // This computer's clock may be behind the old cluster's.
   const at = Math.max(Date.now(), old.at, ...restored.map(({ source }) => (source.kind === "backup" ? source.at : 0)));
-  const value = [...recorded, ...[...ids].map((id) => ({ id, at }))];
+  const value = [...recorded, ...[...ids].map((id) => ({ id, at, ...(id === old.row.clusterId && deleted && { deleted }) }))];
   const description = "Clusters that a rebuild has replaced. Their later backups of volumes are ignored.";
   await settings.put(replacedClustersKey, once({ body: { value, description } }));
 }

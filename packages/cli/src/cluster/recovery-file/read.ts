@@ -17,6 +17,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { homePath, readTextFile } from "../../base/terminal/text-file.ts";
 import { openRecovery, parseSealed, type Recovery } from "./format.ts";
 import { readPassphrase } from "./passphrase.ts";
+import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
 import { agents, isMemberName, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import type { Profile } from "@aether/core/internal/kernel/labels";
 import { cloudDisks, type CloudDiskRow } from "@aether/core/internal/storage/cloud-disk/state";
@@ -34,6 +35,8 @@ export interface BackedUpCluster {
   readonly addresses: readonly string[];
   /** Of the members' agents, by node. */
   readonly profiles: ReadonlyMap<string, Profile>;
+  /** The host names that only machines of the cluster's provider had. */
+  readonly machineHosts: readonly string[];
   readonly disks: ReadonlyMap<string, CloudDiskRow>;
   readonly volumes: ReadonlyMap<string, VolumeRow>;
   /** The name that a volume had, by its id. */
@@ -83,7 +86,7 @@ export function readBackedUpCluster(
   return reading(async () => {
     let row: ClusterRow | undefined;
     const addresses: string[] = [];
-    const profiles = new Map<string, Profile>();
+    const nodes = new Map<string, AgentRow>();
     const disks = new Map<string, CloudDiskRow>();
     const volumes = new Map<string, VolumeRow>();
     const named = new MemoryWorld(registry.nouns);
@@ -91,7 +94,7 @@ export function readBackedUpCluster(
     for await (const { noun, stored } of reader.rows(commit)) {
       if (noun === clusters.name) row = stored.row as ClusterRow;
       if (noun === members.name) addresses.push(...[(stored.row as { readonly address: string | null }).address ?? []].flat());
-      if (noun === agents.name && isMemberName(stored.id)) profiles.set(stored.id, (stored.row as AgentRow).profile);
+      if (noun === agents.name) nodes.set(stored.id, stored.row as AgentRow);
       if (noun === cloudDisks.name) disks.set(stored.id, stored.row as CloudDiskRow);
       if (noun === volumeTable.name) volumes.set(stored.id, stored.row as VolumeRow);
       if (namingNouns.includes(noun)) named.put(noun, stored);
@@ -106,8 +109,20 @@ export function readBackedUpCluster(
         "take the recovery file of that time, or name a commit of this file's time: --from-backup COMMIT",
       );
     const { at } = await reader.manifest(commit);
-    return { row, addresses, profiles, disks, volumes, nameOfVolume: nameManyVolumes(named), commit, at };
+    const profiles = new Map([...nodes].filter(([id]) => isMemberName(id)).map(([id, { profile }]) => [id, profile]));
+    const machineHosts = listMachineHosts(nodes);
+    return { row, addresses, profiles, machineHosts, disks, volumes, nameOfVolume: nameManyVolumes(named), commit, at };
   });
+}
+
+function listMachineHosts(nodes: ReadonlyMap<string, AgentRow>): readonly string[] {
+  const machines = new Set<string>();
+  const joined = new Set<string>();
+  for (const [id, row] of nodes) {
+    const name = row.report?.state.hostName;
+    if (name !== undefined) (isBoundAgent(id, row) ? machines : joined).add(name);
+  }
+  return [...machines.difference(joined)];
 }
 
 /** It names the cluster secret where `keepRotatedSecret` saves it. */

@@ -253,7 +253,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
     ...serviceTerms(world, job.row, node),
     ...setLabelTerms(world, job, node),
     ...ownerTerms(world, job.row),
-    ...replacedClusterTerms(world),
+    ...replacedClusterTerms(world, job.row, node),
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),

@@ -2,6 +2,7 @@
  * Whose a volume's backups are. A repository files them under the volume's id, and that id is free for another application once the volume
  * is deleted (docs/internals/storage.md).
  */
+import { agentSupports } from "../../cluster/agent/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { listDataOwnerNames, listRenamedFrom } from "../../workloads/names/application-names.ts";
 import type { FormerFullName } from "../../workloads/names/former-full-names.ts";
@@ -12,6 +13,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import type { Terms } from "../job/events.ts";
 import { backupsListedMax, isAllDisks, ownerListMax } from "../job/limits.ts";
 import { parentOf, usesRepository, type VolumeJobRow } from "../job/state.ts";
+import { lockLifeMs } from "../job/waits.ts";
 import { keptBackups, keptBackupsId } from "../kept-backups/state.ts";
 import { volumes } from "../volume/state.ts";
 import { catalogOf, ownerNamesOf, isMadeHere } from "./state.ts";
@@ -42,8 +44,13 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow)
   return { owner };
 }
 
-export function replacedClusterTerms(world: World): Pick<Terms, "replacedClusters"> {
-  const replacedClusters = parseReplacedClusters(world.get(settings, replacedClustersKey)?.row.value);
+/** The deleted hosts are of use until restic takes their locks for stale. */
+export function replacedClusterTerms(world: World, { requested }: VolumeJobRow, node: string): Pick<Terms, "replacedClusters"> {
+  const recorded = parseReplacedClusters(world.get(settings, replacedClustersKey)?.row.value);
+  const replacedClusters = recorded.map(({ deleted, ...cluster }) => {
+    const mayHaveLocks = deleted !== undefined && requested.at < deleted.offAt + lockLifeMs;
+    return mayHaveLocks && agentSupports(world, node, "deletedHosts") ? { ...cluster, deleted } : cluster;
+  });
   return replacedClusters.length === 0 ? {} : { replacedClusters };
 }
 

@@ -19,6 +19,7 @@ import {
 import {
   BackupId,
   DeadHost,
+  DeletedHosts,
   Owner,
   CaptureStep,
   SetId,
@@ -60,7 +61,9 @@ export const Terms = Schema.Struct({
   storage: Schema.optionalKey(JobStorage),
   cluster: text(64),
   /** See ../backup/replaced-clusters.ts. */
-  replacedClusters: Schema.optionalKey(listOf(Schema.Struct({ id: text(64), at: Index }), ownerListMax)),
+  replacedClusters: Schema.optionalKey(
+    listOf(Schema.Struct({ id: text(64), at: Index, deleted: Schema.optionalKey(DeletedHosts) }), ownerListMax),
+  ),
   /** No backup in this repository is known, so the node may create the repository if it is missing. */
   mayInit: Schema.Boolean,
   /**

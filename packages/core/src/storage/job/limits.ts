@@ -47,6 +47,8 @@ export const ownerListMax = 200;
 /** The repositories that one job may open. */
 export const jobRepositoriesMax = 32;
 export const deadHostsMax = 8;
+/** The locks of a replaced cluster's further machines are waited for. */
+export const deletedHostsMax = 64;
 
 /** The time of a piece of a database's log, and eight random digits. */
 export const pieceIdPattern = /^\d{13}-[0-9a-f]{8}$/;

@@ -7,6 +7,7 @@ import { Name, Template } from "../../workloads/spec/spec.ts";
 import { repositoryNamePattern } from "./repository-names.ts";
 import {
   asideTimePattern,
+  deletedHostsMax,
   jobRepositoriesMax,
   ownerListMax,
   pathsMax,
@@ -299,6 +300,10 @@ export type SecretOutcome = typeof SecretOutcome.Type;
 /** A host that has been off since `offAt` at the latest. */
 export const DeadHost = Schema.Struct({ name: text(255), offAt: Timestamp });
 export type DeadHost = typeof DeadHost.Type;
+
+/** The host names of a replaced cluster's machines, of which its vendor listed none at `offAt`. The new cluster had no machine then. */
+export const DeletedHosts = Schema.Struct({ names: listOf(text(255), deletedHostsMax), offAt: Timestamp });
+export type DeletedHosts = typeof DeletedHosts.Type;
 
 /** A job can have made something and still have a fault, such as that of its second hook. */
 export const Outcome = Schema.Struct({

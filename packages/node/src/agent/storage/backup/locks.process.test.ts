@@ -102,6 +102,24 @@ describe.skipIf(!canRun)("a job", { timeout: 120_000 }, () => {
     },
   );
 
+  it.for([
+    { host: "deleted", secondsAgo: 120, left: 0 },
+    { host: "deleted", secondsAgo: 30, left: 1 },
+    { host: "own-host", secondsAgo: 120, left: 1 },
+  ])(
+    "of a rebuilt cluster removes at once a lock from before its machine was deleted: %o",
+    async ({ host, secondsAgo, left }) => {
+      const deleted = { names: ["deleted"], offAt: Date.now() - 60_000 };
+      const { restic, listLocks, leaveLock, awaitWaiting } = await openRepository(undefined, [
+        { id: "lost", at: Date.now(), deleted },
+      ]);
+      leaveLock(host, Date.now() - secondsAgo * 1_000);
+      const probed = restic.probe({ waitsForLock: true }).catch(() => undefined);
+      await (left === 0 ? probed : awaitWaiting());
+      expect(listLocks()).toHaveLength(left);
+    },
+  );
+
   it("tells when an unknown host's lock expires, and goes on then", async () => {
     const { restic, listLocks, leaveLock, onLocked } = await openRepository();
     const expiresAt = Date.now() + 8_000;

@@ -8,6 +8,7 @@ import { PassThrough, type Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { proxyFor } from "@aether/cloud/internal/http/proxy";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { formatStoreFault } from "@aether/core/internal/storage/job/waits";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -35,7 +36,7 @@ import {
 } from "./restic-output.ts";
 import { watchSilence } from "./silence.ts";
 import { prepareSsh } from "./ssh.ts";
-import { removeStaleLocks, type LockEvidence } from "./stale-locks.ts";
+import { findStaleLocks, type LockEvidence } from "./stale-locks.ts";
 import { joinBackups } from "./two-parts.ts";
 
 export interface ResticSetting extends LockEvidence {
@@ -269,9 +270,10 @@ export class Restic {
     return openFiles(this.#setting);
   }
 
-  /** A node that may make no namespaces waits for a dead host's lock, as for any other. */
+  /** restic cannot remove one lock, and its `unlock` could take one that a living namesake has made since. After a failure the job waits. */
   async #removeStaleLocks(): Promise<void> {
-    await removeStaleLocks((words, call) => this.#once(words, call), this.#setting).catch(() => undefined);
+    const stale = await findStaleLocks((words) => this.#once(words, {}), this.#setting).catch(() => []);
+    if (stale.length > 0) await succeeds(this.openFiles().then((files) => files.remove("locks", stale)));
   }
 
   async #secret(reference: string): Promise<string> {

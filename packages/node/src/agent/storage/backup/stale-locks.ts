@@ -1,5 +1,5 @@
 /**
- * Removes the locks of hosts that are known to be gone, for which restic would wait 30 minutes. A living host of another cluster may have a
+ * Finds the locks of hosts that are known to be gone, for which restic would wait 30 minutes. A living host of another cluster may have a
  * dead host's name, so each lock of that name must be from before the time at which the host was known to be gone.
  */
 import type { ReplacedCluster } from "@aether/core/internal/storage/backup/replaced-clusters";
@@ -16,11 +16,12 @@ export interface LockEvidence {
 }
 
 /** Runs restic once, and resolves with its output. */
-type RunRestic = (words: readonly string[], call: { readonly through?: readonly [string, string] }) => Promise<string>;
+type RunRestic = (words: readonly string[]) => Promise<string>;
 
 /** The locks that have one host name. */
 interface HostLocks {
   readonly host: string;
+  readonly ids: readonly string[];
   /** NaN if a date cannot be read, so that every comparison fails. */
   readonly renewedAt: number;
   readonly areExclusive: boolean;
@@ -31,13 +32,14 @@ const renewedMs = 7 * 60_000;
 /** Five minutes until the renewal that was missed, and then `silenceLimits.pruningMs`, after which a living agent ends the prune. */
 const cutOffMs = 10 * 60_000;
 
-export async function removeStaleLocks(restic: RunRestic, evidence: LockEvidence): Promise<void> {
+/** Resolves with the names of their files in the repository's folder `locks`. */
+export async function findStaleLocks(restic: RunRestic, evidence: LockEvidence): Promise<readonly string[]> {
   const { cluster, replacedClusters = [] } = evidence;
   const deadHosts = evidence.deadHosts?.() ?? [];
-  if (deadHosts.length + replacedClusters.length === 0) return;
+  if (deadHosts.length + replacedClusters.length === 0) return [];
 
   async function hasOnlyBackupsOf(clusters: readonly (string | undefined)[]): Promise<boolean> {
-    const backups = storedIn(await restic(["snapshots", "--json", "--no-lock"], {}));
+    const backups = storedIn(await restic(["snapshots", "--json", "--no-lock"]));
     return backups.every(({ tags }) => clusters.includes(tags.get("cluster")));
   }
 
@@ -49,35 +51,31 @@ export async function removeStaleLocks(restic: RunRestic, evidence: LockEvidence
 
   /**
    * The old cluster may only be cut off, and a prune that went on would delete data that a new backup has reused. So its lock stays until
-   * that prune has ended. Only an exclusive lock holds up backups, and beside it no new host of the same name can have taken one.
+   * that prune has ended, unless its machine was deleted. Only an exclusive lock holds up backups.
    */
-  async function isOfReplacedCluster({ renewedAt, areExclusive }: HostLocks): Promise<boolean> {
+  async function isOfReplacedCluster({ host, renewedAt, areExclusive }: HostLocks): Promise<boolean> {
     const isOld = Date.now() - renewedAt > cutOffMs && replacedClusters.some(({ at }) => renewedAt <= at);
-    return isOld && areExclusive && (await hasOnlyBackupsOf([cluster, ...replacedClusters.map(({ id }) => id)]));
+    const isDeleted = replacedClusters.some(
+      ({ deleted }) => deleted?.names.includes(host) === true && renewedAt <= deleted.offAt,
+    );
+    return (isOld || isDeleted) && areExclusive && (await hasOnlyBackupsOf([cluster, ...replacedClusters.map(({ id }) => id)]));
   }
 
+  const stale = [];
   for (const locks of await readLocks(restic))
-    if ((await isOfFencedHost(locks)) || (await isOfReplacedCluster(locks)))
-      await restic(["unlock"], { through: asHost(locks.host) });
+    if ((await isOfFencedHost(locks)) || (await isOfReplacedCluster(locks))) stale.push(...locks.ids);
+  return stale;
 }
 
 async function readLocks(restic: RunRestic): Promise<readonly HostLocks[]> {
-  const listing = await restic(["list", "locks", "--no-lock", "--quiet"], {});
+  const listing = await restic(["list", "locks", "--no-lock", "--quiet"]);
   const locks = [];
   for (const id of listing.match(/^[0-9a-f]{64}$/gm) ?? [])
-    locks.push(parseMessage(await restic(["cat", "lock", id, "--no-lock", "--quiet"], {})));
-  return [...Map.groupBy(locks, (lock) => String(lock["hostname"]))].map(([host, named]) => ({
+    locks.push({ id, lock: parseMessage(await restic(["cat", "lock", id, "--no-lock", "--quiet"])) });
+  return [...Map.groupBy(locks, ({ lock }) => String(lock["hostname"]))].map(([host, named]) => ({
     host,
-    renewedAt: Math.max(...named.map((lock) => Date.parse(String(lock["time"])))),
-    areExclusive: named.every((lock) => lock["exclusive"] === true),
+    ids: named.map(({ id }) => id),
+    renewedAt: Math.max(...named.map(({ lock }) => Date.parse(String(lock["time"])))),
+    areExclusive: named.every(({ lock }) => lock["exclusive"] === true),
   }));
-}
-
-/**
- * restic cannot remove one lock, and `--remove-all` would take those of living jobs too. But a lock of its own host is stale if the lock's
- * process is gone (`Stale` in its internal/restic/lock.go). So restic gets the dead host's name, in namespaces that have no other process.
- */
-function asHost(host: string): readonly [string, string] {
-  const user = process.getuid?.() === 0 ? "" : "--map-root-user";
-  return [`exec unshare ${user} --uts --pid --kill-child sh -c 'hostname -- "$0" && exec "$@"' "$0" "$@"`, host];
 }
