@@ -1,8 +1,9 @@
 /** Counts the work that a commit costs a member. A count that rises means that a decision behind the speed of writes is lost. */
 import { byName } from "@aether/core/internal/kernel/world";
+import { Level } from "level";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { eventLoop } from "../timing.ts";
-import { bareKey, type StateDb } from "./state-db.ts";
+import { bareKey, putsAtOnceMax, type StateDb } from "./state-db.ts";
 import { OneMember } from "./testing/one-member.ts";
 import { packView } from "./value-codec.ts";
 
@@ -64,6 +65,18 @@ describe("a changed row", () => {
     const pools = new Set(Array.from({ length: 1_000 }, () => packView("x".repeat(300)).buffer));
     expect(pools.size).toBeLessThanOrEqual(2);
   });
+});
+
+it("the flush of a steady load reaches LevelDB in one call, which leaves no copy for a full garbage collection", async () => {
+  const member = await OneMember.start({ flushMs: 60_000, flushRows: 1_000_000 });
+  members.push(member);
+  member.lead();
+  const rows = putsAtOnceMax / 2;
+  member.fill(rows, rows);
+  member.commit();
+  using batch = vi.spyOn(Level.prototype, "batch");
+  await member.store.flush();
+  expect(batch).toHaveBeenCalledExactlyOnceWith(expect.any(Array), { sync: true });
 });
 
 // A member that restarts alone serves its flushed rows, so their age is a promise (docs/concepts/without-members.md).

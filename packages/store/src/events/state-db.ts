@@ -105,10 +105,16 @@ export const keyNumber = (key: Uint8Array): number =>
 const putsPerStep = 512;
 const bytesPerStep = 4 * 1024 * 1024;
 
+/**
+ * A write up to this size is handed over in one call, and its copy is freed when it ends. The copy of one that is put together in steps is
+ * freed only by a full garbage collection, and V8 does not know of its size. So the flushes of a steady load must stay below this.
+ */
+export const putsAtOnceMax = 4_096;
+
 /** One atomic, synced write. A large one is put together in steps, with turns of the event loop between them. */
 async function writeInSteps(db: Level<Uint8Array, Uint8Array>, ops: readonly StateOp[]): Promise<void> {
   const all = ops.reduce((sum, op) => sum + (op.type === "put" ? op.value.length : 0), 0);
-  if (ops.length <= putsPerStep && all <= bytesPerStep) return db.batch(ops as StateOp[], { sync: true });
+  if (ops.length <= putsAtOnceMax && all <= bytesPerStep) return db.batch(ops as StateOp[], { sync: true });
   const batch = db.batch();
   try {
     let puts = 0;
