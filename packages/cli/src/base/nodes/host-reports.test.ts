@@ -13,9 +13,19 @@ const report: NodeReport = {
 };
 const warned = ["cgroups", "rsync", "containers"].map((check) => ({ host: "alpha", check }));
 
-it("a bootstrap's summary does not repeat the preflight's warnings, and keeps a failure", () => {
-  expect(formatSummary([omitRepeatedWarnings(report, "alpha", warned)])).toBe(
-    "host check: 1 passed, 1 failed; for the remedies: aether node check\n  containers has failed: podman cannot start a container\n",
+it("a bootstrap's summary counts the preflight's warnings without repeating them, and keeps a failure", () => {
+  expect(formatSummary([report], [omitRepeatedWarnings(report, "alpha", warned)])).toBe(
+    "host check: 1 passed, 1 failed, 2 warnings; for the remedies: aether node check\n  containers has failed: podman cannot start a container\n",
+  );
+});
+
+it("a summary counts the checks that could not run, on each node", () => {
+  const checks = [
+    { name: "swap", state: "passed", found: "none" },
+    { name: "cgroups", state: "unknown", found: "it could not run" },
+  ] as const;
+  expect(formatSummary(["n1", "n2"].map((name) => ({ name, isComplete: true, checks })))).toBe(
+    "host check: 2 passed, 2 unknown; for the details: aether node check\n",
   );
 });
 

@@ -99,8 +99,9 @@ export const formatNodes = (nodes: readonly string[]): string =>
     : `${nodes.slice(0, namesMax - 1).join(", ")} and ${nodes.length - namesMax + 1} more`;
 
 /** As "21 passed, 1 failed, 2 warnings". */
-export function formatCounts(reports: readonly NodeReport[], listed = reports.flatMap(({ checks }) => checks)): string {
-  const count = (wanted: HostCheck["state"]) => listed.filter(({ state }) => state === wanted).length;
+export function formatCounts(reports: readonly NodeReport[]): string {
+  const all = reports.flatMap(({ checks }) => checks);
+  const count = (wanted: HostCheck["state"]) => all.filter(({ state }) => state === wanted).length;
   const unchecked = reports.filter(({ fault }) => fault !== undefined).length;
   return [
     `${count("passed")} passed`,
@@ -119,14 +120,18 @@ export function omitRepeatedWarnings(report: NodeReport, host: string | undefine
   return { ...report, checks: report.checks.filter(({ name, state }) => state !== "warning" || !told.has(name)) };
 }
 
-/** The lines with which bootstrap and `agent join` end. They count what is listed, so a finding of three nodes is one. */
-export function formatSummary(reports: readonly NodeReport[]): string {
-  const findings = groupChecks(reports, isProblem);
+/** The lines with which bootstrap and `agent join` end. They count all checks, as `node check` does, and name the findings of `untold`. */
+export function formatSummary(reports: readonly NodeReport[], untold = reports): string {
+  const findings = groupChecks(untold, isProblem);
   const problems = findings.map(({ name, nodes, state, found }) => {
     const place = reports.length === 1 ? "" : ` on ${formatNodes(nodes)}`;
     return `  ${printable(`${name}${state === "failed" ? " has failed" : ""}${place}: ${found}`)}\n`;
   });
-  const next = problems.length === 0 ? "" : "; for the remedies: aether node check";
-  const passed = reports.flatMap(({ checks }) => checks.filter(({ state }) => state === "passed"));
-  return `host check: ${formatCounts(reports, [...passed, ...findings])}${next}\n${problems.join("")}`;
+  return `host check: ${formatCounts(reports)}${formatNextStep(reports)}\n${problems.join("")}`;
+}
+
+function formatNextStep(reports: readonly NodeReport[]): string {
+  const all = reports.flatMap(({ checks }) => checks);
+  if (all.some(isProblem)) return "; for the remedies: aether node check";
+  return all.some(({ state }) => state === "unknown") ? "; for the details: aether node check" : "";
 }

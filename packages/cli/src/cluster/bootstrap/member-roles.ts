@@ -66,6 +66,7 @@ async function checkHosts({ plan, steps, waitMs }: Bootstrap, api: Api, nodes: r
   try {
     const reports = await forEachNode(isLocalPlan(plan) ? names.slice(0, 1) : names, check, () => undefined);
     steps.hostSummary = formatSummary(
+      reports,
       reports.map((each) => omitRepeatedWarnings(each, hostOf.get(each.name), steps.hostWarnings)),
     );
   } catch (error) {
