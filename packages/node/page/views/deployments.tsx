@@ -16,6 +16,7 @@ import type {
   InstanceProgress,
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
+import { splitsVisitors } from "@aether/core/internal/delivery/application/traffic-split";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { ComponentChild } from "preact";
@@ -99,7 +100,8 @@ function Deployments() {
                   <ThingLink thing={`deployment/${id}`}>{sentenceCase(releaseTitle(shownName(id, fullName)))}</ThingLink>
                 ),
                 State: (deployment) => <DeploymentState of={deployment} />,
-                Traffic: (deployment) => isSteerable(deployment) && !deployment.isUntried && shareText(deployment.split),
+                Traffic: (deployment) =>
+                  isSteerable(deployment) && !deployment.isUntried && splitsVisitors(deployment) && shareText(deployment.split),
                 Application: ({ application }) => application,
                 Version: ({ version }) => version,
                 Strategy: ({ strategy }) => strategy,
@@ -248,7 +250,9 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
           }}
         />
         {/* A deployment that was taken back is at no step, and one at "100%" would look complete. */}
-        {!isTakenBack && !deployment.isUntried && <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />}
+        {!isTakenBack && !deployment.isUntried && splitsVisitors(deployment) && (
+          <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />
+        )}
       </div>
       {deployment.instances && !deployment.isUntried && <Instances of={deployment.instances} />}
       <div class={deployment.isUntried ? undefined : "columns"}>
@@ -313,7 +317,7 @@ function Sides({ deployment, judgement }: EvaluatedDeployment) {
   if (deployment.isUntried) return null;
   return (
     <Card title="Both versions" tools={judgement && <Status of={judgement.verdict} />}>
-      {stableShare + candidateShare > 0 && (
+      {splitsVisitors(deployment) && stableShare + candidateShare > 0 && (
         <p class="split">
           <span>Stable {shareText(stableShare)}</span> <b>Candidate {shareText(candidateShare)}</b>
           <span class="bar busy" aria-hidden="true">

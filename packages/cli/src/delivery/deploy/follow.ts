@@ -1,5 +1,6 @@
 /** Follows deployments until they pause or end, and reports the outcome. */
 import type { DeploymentShown, DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { hasOldInstances, splitsVisitors } from "@aether/core/internal/delivery/application/traffic-split";
 import { isTakenAlong } from "@aether/core/internal/delivery/deployment/joint-rollback";
 import { isFinal, states } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Api } from "../../base/context/api.ts";
@@ -175,9 +176,11 @@ function faultOmitter(): (deployment: Progressing) => Progressing {
 function waitLine(deployment: DeploymentSummary): string {
   const { state, since, until } = deployment;
   const line = stateLine(isFinal(state) ? { ...deployment, reason: "" } : deployment);
-  if (state === "shifting") return `${line}: it waits for the entrances`;
+  if (state === "shifting" && splitsVisitors(deployment)) return `${line}: it waits for the entrances`;
   const isTimed = (state === "observing" || state === "holding") && until !== null && until > since;
-  return isTimed ? `${line}, for ${humanDuration(until - since)}` : line;
+  if (!isTimed) return line;
+  const isOnlyWatched = state === "holding" && !hasOldInstances(deployment);
+  return `${line}, ${isOnlyWatched ? "and is watched " : ""}for ${humanDuration(until - since)}`;
 }
 
 /** Whether it waits for a person, or for a timer that is longer than zero. */

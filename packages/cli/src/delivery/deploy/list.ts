@@ -1,4 +1,5 @@
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { splitsVisitors } from "@aether/core/internal/delivery/application/traffic-split";
 import { withConnection } from "../../base/context/connection.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -34,7 +35,7 @@ const columns = (rows: readonly DeploymentSummary[], paint: Paint): readonly Col
   { title: "VERSION", cell: ({ version }) => printable(version) || "-" },
   { title: "STRATEGY", cell: ({ cause, strategy }) => (cause === "deploy" ? strategy : cause), spare: 2 },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
-  { title: "SHARE", cell: ({ split }) => percent(split), right: true, wide: true },
+  { title: "SHARE", cell: (one) => (splitsVisitors(one) ? percent(one.split) : "-"), right: true, wide: true },
   { title: "REQUESTED", cell: ({ requestedAt }) => momentText(requestedAt) },
   { title: "BY", cell: ({ by }) => by, spare: 1 },
   { title: "REASON", cell: formatReason, long: "wrap" },

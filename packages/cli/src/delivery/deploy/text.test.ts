@@ -74,15 +74,22 @@ it("a suspension with a deadline says when it is rolled back", () => {
 
 const at = (id: string, state: string) => ({ id, state, steps: [{}], reason: "", from: null }) as unknown as DeploymentShown;
 
-it("a first release has no old instances", () => expect(stateText(at("web.1", "holding"))).toBe("has 100%"));
+it.each(["shifting", "observing", "waiting", "holding", "draining"])("%s has a percentage only between two releases", (state) => {
+  const canary = { ...at("web.2", state), from: 1, service: "web", workload: "web-r2", split: 500 };
+  const steps = [{}, {}] as unknown as DeploymentShown["steps"];
+  expect(stateText({ ...canary, steps })).toContain("%");
+  expect(stateText({ ...canary, steps, from: null })).not.toContain("%");
+  expect(stateText({ ...canary, steps, workload: "web" })).not.toContain("%");
+  expect(stateText(canary)).not.toContain("%");
+});
 
 it.each([
   ["holding", "still run"],
   ["draining", "drain"],
 ])("a release that is %s has old instances, unless it has replaced them in place", (state, what) => {
   const second = { ...at("web.2", state), from: 1, service: "web" };
-  expect(stateText({ ...second, workload: "web-r2" })).toBe(`has 100%; the old instances ${what}`);
-  expect(stateText({ ...second, workload: "web" })).toBe("has 100%");
+  expect(stateText({ ...second, workload: "web-r2" })).toBe(`has taken over; the old instances ${what}`);
+  expect(stateText({ ...second, workload: "web" })).toBe("is running");
 });
 
 it("the way back names the application only if each of its new releases has an earlier one", () => {
@@ -119,9 +126,11 @@ it("a failed release is told before those that it took along", () => {
 
 it("progress says what a shift and a hold wait for", () => {
   const next = progressLines(true);
-  expect(next([at("web.1", "shifting")], () => undefined)).toMatch(/: it waits for the entrances$/);
+  expect(next([at("web.1", "shifting")], () => undefined)).toBe(
+    "release 1 of web is ready, and waits for the cluster's proxies to confirm it",
+  );
   expect(next([{ ...at("web.1", "holding"), since: 1_000, until: 6_000 }], () => undefined)).toBe(
-    "release 1 of web has 100%, for 5.0 s",
+    "release 1 of web is running, and is watched for 5.0 s",
   );
 });
 

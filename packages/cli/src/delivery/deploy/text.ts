@@ -14,6 +14,7 @@ import type {
   ServiceShown,
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
+import { hasOldInstances, splitsVisitors } from "@aether/core/internal/delivery/application/traffic-split";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Step } from "@aether/core/internal/delivery/release/rollout";
@@ -138,32 +139,31 @@ export const stateLine = (deployment: DeploymentSummary): string => `${titleOf(d
 
 /** The words that follow a deployment's title, such as "is observing 5% (step 1 of 4)". `split` is the candidate's share of requests. */
 export function stateText(deployment: DeploymentSummary): string {
-  const { state, split, step, steps, reason, waitsFor, from } = deployment;
+  const { state, split, step, steps, reason, waitsFor } = deployment;
   const whichStep = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
   const because = reason === "" ? "" : `: ${printable(reason)}`;
-  // `from` is the stable release that the deployment started from. A first release has none, and one in place has stopped it.
-  const isInPlace = deployment.workload === deployment.service;
-  const hasOldInstances = from !== null && !isInPlace;
+  const isSplit = splitsVisitors(deployment);
+  const takenOver = isSplit ? "has 100%" : "has taken over";
   switch (state) {
     case "queued":
       return `is queued${because}`;
     case "preparing":
       return `is preparing${whichStep}${because}`;
     case "shifting":
+      if (!isSplit) return "is ready, and waits for the cluster's proxies to confirm it";
       return `is shifting to ${percent(split)}${whichStep}`;
     case "observing":
-      return `is observing ${percent(split)}${whichStep}`;
+      return isSplit ? `is observing ${percent(split)}${whichStep}` : `is being observed${whichStep}`;
     case "waiting":
-      // A release in place serves from old and new instances at once, and has no share.
-      if (isInPlace) return waitsFor === "paused" ? `is ${printable(reason)}` : `is waiting${because}`;
+      if (!isSplit) return waitsFor === "paused" ? `is ${printable(reason)}` : `is waiting${because}`;
       // The reason of a pause itself says that the deployment is paused, so it stands in the place of "waiting".
       if (waitsFor === "paused") return `is ${printable(reason)}, at ${percent(split)}`;
       return `is waiting at ${percent(split)}${because}`;
     case "holding":
       if (deployment.isUntried) return "is not tried yet, because its application is stopped";
-      return hasOldInstances ? "has 100%; the old instances still run" : "has 100%";
+      return hasOldInstances(deployment) ? `${takenOver}; the old instances still run` : "is running";
     case "draining":
-      return hasOldInstances ? "has 100%; the old instances drain" : "has 100%";
+      return hasOldInstances(deployment) ? `${takenOver}; the old instances drain` : "is running";
     case "rolling-back":
       return `is rolling back${because}`;
     case "completed":
