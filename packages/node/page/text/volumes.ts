@@ -94,14 +94,14 @@ export const applicationOfVolume = ({ fullName }: VolumeShown): string | undefin
 /** A job's name is its volume's, with one more part. */
 export const volumeNameOf = ({ id, fullName = id }: JobShown): string => fullName.replace(/\.[^.]*$/, "");
 
-/** A job names a backup by the id of its volume's part. `shownIds` has the id that people see for each. */
-export function withShownBackupIds(job: JobShown, shownIds: ReadonlyMap<string, string>): JobShown {
-  const { task, outcome } = job;
-  const shown = (id: string): string => shownIds.get(id) ?? id;
+/** A job names a backup by the id of its volume's part. This puts the id that people see in its place. */
+export function withShownBackupId(job: JobShown): JobShown {
+  const { task, outcome, backupId } = job;
+  if (backupId === undefined) return job;
   return {
     ...job,
-    ...("backup" in task && task.backup !== undefined && { task: { ...task, backup: shown(task.backup) } }),
-    ...(outcome.backup && { outcome: { ...outcome, backup: { ...outcome.backup, id: shown(outcome.backup.id) } } }),
+    ...("backup" in task && { task: { ...task, backup: backupId } }),
+    ...(outcome.backup && { outcome: { ...outcome, backup: { ...outcome.backup, id: backupId } } }),
   };
 }
 

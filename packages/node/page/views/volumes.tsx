@@ -151,8 +151,7 @@ function Volume({ id: address }: { readonly id: string }) {
   const catalogRead = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), catalogNouns);
   const volume = read.value;
   const catalog = catalogRead.value;
-  const shownIds = new Map(catalog?.backups.map((backup) => [backup.id, shownBackupId(backup)]));
-  const jobs = useJobs({ prefix: `${id}.` }, shownIds).filter((job) => job.volume === id);
+  const jobs = useJobs({ prefix: `${id}.` }).filter((job) => job.volume === id);
   const name = shownVolumeName({ id, fullName: (volume ?? catalog)?.fullName });
   const isGone = read.problem?.reason === "not_found";
   return (

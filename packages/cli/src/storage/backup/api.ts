@@ -4,7 +4,6 @@ import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backu
 import { anyVolumeIdPattern, followedFault, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
-import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
@@ -160,9 +159,9 @@ export function findFailure(what: string, jobs: readonly JobShown[], statusComma
   const [only, ...others] = jobs;
   if (jobs.every(({ state }) => state !== "failed")) return new Failure(exit.failed, `${what} was cancelled`, hint);
   if (only === undefined || others.length > 0) return new Failure(exit.failed, `${what} failed: ${findCause(jobs)}`, hint);
-  const { volume, volumeName = volume, node, outcome } = only;
+  const { volume, volumeName = volume, node, outcome, backupId } = only;
   // A job that fails, as by its `after` hook, may still have made its backup or snapshot.
-  const made = outcome.backup === undefined ? outcome.snapshot?.name : shownBackupId(outcome.backup);
+  const made = outcome.backup === undefined ? outcome.snapshot?.name : (backupId ?? outcome.backup.id);
   return new Failure(
     exit.failed,
     `${what} failed${node === null ? "" : ` on ${node}`}: ${formatFault(only)}`,

@@ -51,9 +51,9 @@ export function newerForeignText(
 }
 
 /** What an open job does, or what one has come to. */
-export function activityText({ state, cancelling, waiting, progress, node, outcome }: JobShown): string {
+export function activityText({ state, cancelling, waiting, progress, node, outcome, backupId }: JobShown): string {
   if (outcome.fault !== undefined) return outcome.fault;
-  if (state === "succeeded" && outcome.backup !== undefined) return shownBackupId(outcome.backup);
+  if (state === "succeeded" && outcome.backup !== undefined) return backupId ?? outcome.backup.id;
   if (state === "succeeded") return outcome.snapshot?.name ?? "";
   if (waiting !== null) return `waits: ${waiting}`;
   if (cancelling) return "being cancelled";

@@ -43,9 +43,9 @@ async function request({ api, id }: VolumeSubject, task: JobTask, describe: (job
 }
 
 function backUp(volume: VolumeSubject): Promise<Work> {
-  return request(volume, { kind: "backup" }, ({ outcome: { backup } }) => {
+  return request(volume, { kind: "backup" }, ({ outcome: { backup }, backupId = backup?.id }) => {
     const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
-    return `backup ${backup?.id} of ${volume.name}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
+    return `backup ${backupId} of ${volume.name}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
   });
 }
 

@@ -14,14 +14,16 @@ it("draws a gap of one second, and the time since the log has ended", () => {
     "  any second  2026-11-21 00:00:00 to 2026-11-21 02:00:00",
     "  gap         2026-11-21 02:00:00 to 2026-11-21 02:00:02",
     "  any second  2026-11-21 02:00:02 to 2026-11-21 05:00:00",
-    "  not copied yet: the time since 2026-11-21 05:00:00",
+    "  not confirmed yet: the time since 2026-11-21 05:00:00",
     "a gap has no copied log: the database was restored or down, was idle before its node was lost, or its log was lost",
     "to return to a second: aether app restore shop --at TIME",
   ]);
 });
 
-it("draws no gap after a log that is being copied", () => {
-  expect(formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 1_200)).not.toMatch(/gap|not copied/);
+it("fills the bar up to now only if the log is confirmed up to this second", () => {
+  const window = [{ from: hour(0), until: hour(1) }];
+  expect(formatWindow(window, "", hour(1) + 900)).toMatch(/#] now\n.*\nto return/);
+  expect(formatWindow(window, "", hour(1) + 3_000)).toMatch(/# ] now\n.*\n {2}not confirmed yet/);
 });
 
 it("shows a database's window before its application has a backup", () => {
@@ -39,6 +41,6 @@ it("says how long an empty window normally lasts", () => {
 
 it("does not call the time since the last copied second a gap", () => {
   const text = formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 34_000);
-  expect(text).toContain("not copied yet: the time since 2026-11-21 01:00:00");
+  expect(text).toContain("not confirmed yet: the time since 2026-11-21 01:00:00");
   expect(text).not.toContain("gap");
 });

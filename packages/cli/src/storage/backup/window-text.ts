@@ -3,8 +3,8 @@ import type { RestorableWindow } from "@aether/core/internal/storage/backup/poin
 import { momentText } from "../../base/terminal/moment.ts";
 
 const columns = 60;
-/** The last span of a log that is being copied ends with the answer, which is a little older than its printing. */
-const presentMs = 5_000;
+/** A window ends at a whole second. */
+const secondMs = 1_000;
 /** The repository cannot tell idle time from lost writes, because a node that dies has stored nothing for either. */
 const gapLegend =
   "a gap has no copied log: the database was restored or down, was idle before its node was lost, or its log was lost";
@@ -17,7 +17,7 @@ export function formatWindow(window: RestorableWindow | undefined, restore: stri
   if (first === undefined || last === undefined)
     return "no second can be restored yet, only the backups; the log follows about a minute after the first; see: aether database list";
 
-  const end = now - last.until < presentMs ? last.until : now;
+  const end = now - last.until < secondMs ? last.until : now;
   const gaps = window.flatMap(({ until }, index) => {
     const next = window[index + 1]?.from ?? until;
     return next > until ? { from: until, until: next } : [];
@@ -27,13 +27,13 @@ export function formatWindow(window: RestorableWindow | undefined, restore: stri
     .map(({ label, from, until }) => `  ${label.padEnd(12)}${momentText(from)} to ${momentText(until)}`);
   // The log of the time since may still arrive, so that is no gap.
   const uncopied = end > last.until ? [{ from: last.until, until: end }] : [];
-  lines.push(...uncopied.map(({ from }) => `  not copied yet: the time since ${momentText(from)}`));
+  lines.push(...uncopied.map(({ from }) => `  not confirmed yet: the time since ${momentText(from)}`));
   const picture = `  [${drawWindow({ from: first.from, until: end }, gaps, uncopied)}] now`;
   const legend = gaps.length === 0 ? [] : [gapLegend];
   return ["restorable window, in UTC:", picture, ...lines, ...legend, `to return to a second: ${restore} --at TIME`].join("\n");
 }
 
-/** A gap takes at least one column, however short it is. So does the time that is not copied yet, which stays blank. */
+/** A gap takes at least one column, however short it is. So does the time that is not confirmed yet, which stays blank. */
 function drawWindow(whole: RestorableWindow[number], gaps: RestorableWindow, uncopied: RestorableWindow): string {
   const columnMs = Math.max(1, whole.until - whole.from) / columns;
   return Array.from({ length: columns }, (_, column) => {

@@ -116,7 +116,7 @@ describe.skipIf(pathOf("restic") === undefined || !existsSync(postgresPrograms))
     const readWindow = async () => (await operator.json<SetsShown>("app", "backup", "list", "shop")).window;
     await expect.poll(readWindow, { ...patiently, timeout: 120_000 }).toHaveLength(1);
     await aether("app", "backup", "create", "shop");
-    expect(await aether("app", "backup", "list", "shop")).toMatch(/\[#{60}] now\n {2}any second/);
+    expect(await aether("app", "backup", "list", "shop")).toMatch(/\[[# ]{60}] now\n {2}any second/);
   });
 
   it("returns to the second of a DELETE, and keeps the uploads that have no later backup", async () => {

@@ -60,6 +60,7 @@ const skippedTypes = new Set([
   "RoutingReported",
   "DeploymentCountersNoted",
   "CheckpointRecorded",
+  "DatabaseReported",
   "VolumeJobProgressed",
   "VolumeJobOrdered",
   "VolumeBackupsListed",

@@ -1,4 +1,5 @@
 /** The jobs that a node's agent is too old for. */
+import { shownBackupId } from "./newest.ts";
 import { agentSupports } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
@@ -24,5 +25,5 @@ function findFirstPartFault(world: World, job: VolumeJobRow, node: string): stri
   if (!supports(world, "capturesInPasses") || agentSupports(world, node, "capturesInPasses")) return null;
   const backup = findNamedBackup(world, job);
   if (backup?.consistency !== "none") return null;
-  return `backup ${backup.id} may have a second part, which the agent of ${node} is too old to read; upgrade it`;
+  return `backup ${shownBackupId(backup)} may have a second part, which the agent of ${node} is too old to read; upgrade it`;
 }

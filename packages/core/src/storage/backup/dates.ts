@@ -5,6 +5,7 @@
 import { dayText } from "../../kernel/text/day-text.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Backup } from "../job/shapes.ts";
+import { shownBackupId } from "./newest.ts";
 import { catalogOf, catalogs, isMadeHere } from "./state.ts";
 
 /** Another cluster's clock, or a node's, may be this far ahead without being wrong. */
@@ -35,7 +36,8 @@ export function listMisdated(world: World, volume: string): readonly Backup[] {
 export function explainMisdated(world: World, volume: string): readonly string[] {
   const [first, ...others] = listMisdated(world, volume);
   if (first === undefined) return [];
-  const which = others.length === 0 ? `backup ${first.id} is` : `backup ${first.id} and ${others.length} more are`;
+  const id = shownBackupId(first);
+  const which = others.length === 0 ? `backup ${id} is` : `backup ${id} and ${others.length} more are`;
   const day = dayText(first.at);
   return [`its ${which} dated in the future (${day}), and kept until you remove it: restic forget ${first.id}`];
 }

@@ -27,6 +27,8 @@ export const JobShown = named(
     unplaced: Schema.optionalKey(Schema.Literal(true)),
     progress: Schema.NullOr(Progress),
     outcome: Outcome,
+    /** The backup that it has made or reads, by the id that lists show. `task` and `outcome` have the repository's id of its part. */
+    backupId: Schema.optionalKey(Text),
     /** The due time of a scheduled job. */
     dueAt: Time,
     requestedAt: Count,

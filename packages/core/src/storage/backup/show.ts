@@ -15,7 +15,7 @@ import { fullNameField, volumeNameField } from "../../workloads/names/resolve.ts
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
-import { momentOf } from "./newest.ts";
+import { momentOf, shownBackupId } from "./newest.ts";
 import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
@@ -41,7 +41,17 @@ export function showJob(world: World, job: VolumeJob): JobShown {
   const named = isStandalone(volume) ? {} : fullNameField(world, job.id);
   const { fullName: volumeName } = volumeNameField(world, volume);
   const names = { ...named, ...(volumeName !== undefined && { volumeName }) };
-  return { id: job.id, ...names, volume, task, state, cancelling, node, ...wait, progress, outcome, ...times };
+  const backupId = findBackupId(world, job);
+  const result = { outcome, ...(backupId !== undefined && { backupId }) };
+  return { id: job.id, ...names, volume, task, state, cancelling, node, ...wait, progress, ...result, ...times };
+}
+
+function findBackupId(world: World, { row: { volume, task, set, outcome } }: VolumeJob): string | undefined {
+  if (outcome.backup !== undefined) return shownBackupId({ id: outcome.backup.id, ...(set && { set }) });
+  const named = "backup" in task ? task.backup : undefined;
+  if (named === undefined) return undefined;
+  const known = catalogOf(world, "from" in task ? task.from : volume).backups.find(({ id }) => named.startsWith(id));
+  return known === undefined ? named : shownBackupId(known);
 }
 
 function showWait(world: World, job: VolumeJob): Pick<JobShown, "waiting" | "unplaced"> {

@@ -15,14 +15,13 @@ import { RestoreApplication } from "./restore.tsx";
 import { BackupTimeline } from "./timeline.tsx";
 
 const nouns = ["volume-backup", "volume-job", "volume", "workload", "database"];
-/** No event says that the window has grown. */
+/** No event says that the window's beginning has moved. */
 const windowAgeMs = 10_000;
 
 /** An application without volumes gets no card. */
 export function ApplicationBackups({ name, title = "Backups" }: { readonly name: string; readonly title?: string }) {
   const { value: sets } = useWorld<SetsShown>(apiPaths.applicationBackups.list(name), nouns, windowAgeMs);
-  const shownIds = new Map(sets?.backups.flatMap(({ id, volumes }) => volumes.map(({ backup }) => [backup, id] as const)));
-  const jobs = useJobs({ application: name }, shownIds);
+  const jobs = useJobs({ application: name });
   if (sets === undefined || sets.volumes.length + sets.leftOut.length === 0) return null;
   const { volumes, leftOut, leftOutNames = leftOut, restoring, undo } = sets;
   const hasPolicy = volumes.length > 0;

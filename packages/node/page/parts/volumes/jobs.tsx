@@ -7,7 +7,7 @@ import { chooseJobActs, listJobActs } from "../../text/acts.ts";
 import { aether } from "../../text/command.ts";
 import { withQuery } from "../../text/place.ts";
 import { toneOf } from "../../text/tones.ts";
-import { activityText, taskText, withShownBackupIds } from "../../text/volumes.ts";
+import { activityText, taskText, withShownBackupId } from "../../text/volumes.ts";
 import { ActLine } from "../act.tsx";
 import { Action } from "../action.tsx";
 import { Card, Status, Time } from "../basics.tsx";
@@ -18,13 +18,10 @@ interface Jobs {
   readonly jobs: readonly JobShown[];
 }
 
-/** A job's id begins with that of its volume, and so with that of its workload. `shownIds` has the one id of each part of a backup. */
-export function useJobs(
-  filter: { readonly prefix: string } | { readonly application: string },
-  shownIds: ReadonlyMap<string, string> = new Map(),
-): Jobs["jobs"] {
+/** A job's id begins with that of its volume, and so with that of its workload. */
+export function useJobs(filter: { readonly prefix: string } | { readonly application: string }): Jobs["jobs"] {
   const read = useWorld<Jobs>(withQuery(apiPaths.volumeBackups.jobs, filter), ["volume-job", "agent"]);
-  const jobs = (read.value?.jobs ?? []).map((job) => withShownBackupIds(job, shownIds));
+  const jobs = (read.value?.jobs ?? []).map(withShownBackupId);
   return jobs.toSorted((a, b) => b.requestedAt - a.requestedAt);
 }
 

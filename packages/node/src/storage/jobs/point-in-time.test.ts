@@ -1,6 +1,7 @@
 /** Restores of a database to a time, and after a loss: the real rules and controllers, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { recoveryRemedy } from "@aether/core/internal/cluster/member/recovery-remedy";
+import { secondText } from "@aether/core/internal/kernel/text/day-text";
 import { VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
 import { offerTime } from "@aether/core/internal/storage/backup/point-in-time/plan";
 import { explainGap, formatReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
@@ -168,6 +169,30 @@ describe("a restore to a time", () => {
       expect(undo?.at).toBeGreaterThan(shop.now - 10_000);
       expect(Object.keys(await shop.restore({ backup: undo?.id, undo: true }))).toEqual([data]);
     }
+  });
+
+  it("after the window's end names that end, and is possible only while the node can copy the rest", async () => {
+    const shop = await DatabaseShop.open();
+    const from = await shop.mark();
+    const until = await shop.mark();
+    await shop.reportLog([{ from, until }]);
+    const at = await shop.mark();
+    expect(showLog(shop.world, data, shop.now)?.window).toEqual([{ from, until }]);
+    expect(formatReplayPlan(shop.plan(at) as ReplayPlan, [])).toContain(`is confirmed up to ${secondText(until)}`);
+    expect(formatReplayPlan(shop.plan(until) as ReplayPlan, [])).not.toContain("confirmed");
+    await shop.reportLog([{ from, until }], { kind: "behind", why: "Permission denied" });
+    expect(shop.plan(at)).toMatchObject({ kind: "gap", before: until });
+  });
+
+  it("has jobs that name their backup by the id that the application's list shows", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.order("BackUpApplication", "shop");
+    const backups = shop.open("backup");
+    await shop.finishBackups();
+    const { id } = shop.sets().backups.at(-1)!;
+    await shop.order("RestoreApplication", "shop", { backup: id });
+    const jobs = [...backups, ...shop.open("restore")];
+    expect(jobs.map((job) => shown(shop, job.id).backupId)).toEqual([id, id, id, id]);
   });
 
   it("gives another volume its first backup since that time", async () => {
@@ -406,11 +431,14 @@ describe("the recovery of a database", () => {
     expect(shop.password).toBe("second");
   });
 
-  it("is rehearsed as the loss of a minute, beside the older uploads", async () => {
+  it("is rehearsed as the loss of the time since its confirmed log, beside the older uploads", async () => {
     const shop = await DatabaseShop.open();
+    const from = shop.now;
     await shop.pass(90_000);
+    const until = shop.now - 40_000;
+    await shop.reportLog([{ from, until }]);
     const rehearseWithout = async (...nodes: string[]) => (await rehearseOn(shop, nodes)).losses[0]?.outcomes[0];
-    expect(await rehearseWithout(shop.nodeOf(data))).toMatchObject({ dataSince: shop.now - 60_000 });
+    expect(await rehearseWithout(shop.nodeOf(data))).toMatchObject({ dataSince: until });
     expect(JSON.stringify(await rehearseWithout("a1", "a2"))).toMatch(
       /its database loses only the last \w+, so its last rows may name/,
     );

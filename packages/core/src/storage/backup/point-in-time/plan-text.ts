@@ -25,13 +25,17 @@ export function explainDoubt({ volume, fullName = volume, doubt }: VolumeMoment)
   return `the data that ${fullName} had at that time ${cause}, so rows may name files that it lacks`;
 }
 
-function describeData({ task, set, at, doubt }: VolumeMoment): string {
+function describeData({ task, set, at, doubt, copiedUntil }: VolumeMoment): string {
   if (task === null)
     return doubt === "lost"
       ? "has no backup, and is left as it is"
       : "keeps its present data, because it has no backup since that time";
   if (task.kind !== "restore") return `gets the data that a restore has replaced at ${secondText(at)}`;
-  if (task.replay !== undefined) return `returns to ${secondText(at)}, by its log since backup ${set ?? task.backup}`;
+  if (task.replay !== undefined) {
+    const replay = `returns to ${secondText(at)}, by its log since backup ${set ?? task.backup}`;
+    if (copiedUntil === undefined) return replay;
+    return `${replay}; that log is confirmed up to ${secondText(copiedUntil)}, and the restore fails unless the rest can be copied`;
+  }
   return `gets backup ${set ?? task.backup} of ${secondText(at)}, its ${doubt === "lost" ? "last before" : "first since"} that time`;
 }
 

@@ -25,7 +25,7 @@ import { listSnapshots } from "../target.ts";
 import { listRestores } from "../timeline.ts";
 import { explainGap, roundToSeconds } from "./plan-text.ts";
 import type { GapPlan, TimePlan, VolumeMoment } from "./shapes.ts";
-import { findBaseBackup, intersectWindows, listSpans, listUsableBackups } from "./window.ts";
+import { findBaseBackup, findEndBefore, intersectWindows, listSpans, listUsableBackups } from "./window.ts";
 
 /** The clock of the operator's computer may be this far ahead of the cluster's. */
 const clockSkewMs = 5_000;
@@ -47,7 +47,9 @@ export function planTime(world: World, ids: readonly string[], asked: number, no
     }
     const base = findBaseBackup(world, volume, at, now);
     if (base === undefined) return describeGap(world, databases, volume, at, now);
-    moments.push({ volume, task: { ...restoreOf(volume, base), replay: { kind: "time", at } }, at });
+    const copiedUntil = findEndBefore(world, volume, at, now);
+    const task: JobTask = { ...restoreOf(volume, base), replay: { kind: "time", at } };
+    moments.push({ volume, task, at, ...(copiedUntil !== undefined && { copiedUntil }) });
   }
   return { kind: "replay", at, volumes: moments.map((moment) => withNames(world, moment)) };
 }

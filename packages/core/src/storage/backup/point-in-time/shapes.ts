@@ -36,6 +36,8 @@ export const VolumeMoment = Schema.Struct({
   task: Schema.NullOr(JobTask),
   /** The time of the data that it has afterwards. */
   at: Count,
+  /** The end of its restorable window, if `at` is later. Its node has to copy the rest of the log first. */
+  copiedUntil: Schema.optionalKey(Count),
   /** Why it may lack files that the database's rows name: its data of that time is `lost`, or a restore has `replaced` that data. */
   doubt: Schema.optionalKey(Schema.Literals(["lost", "replaced"])),
 });

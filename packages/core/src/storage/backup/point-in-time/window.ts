@@ -1,6 +1,6 @@
 /** The times to which a database can return, and the end of its log, from which it comes back after a loss. */
 import type { World } from "../../../kernel/world.ts";
-import { hasCurrentLog, surelyCopiedUntil } from "../../database/state.ts";
+import { hasCurrentLog } from "../../database/state.ts";
 import type { Backup } from "../../job/shapes.ts";
 import { findRecoverable, momentOf } from "../newest.ts";
 import { catalogOf } from "../state.ts";
@@ -8,14 +8,14 @@ import { resolveBackupPolicy } from "../target.ts";
 import { findRestoreAfterBackup, listBackups, listJobsOn } from "../timeline.ts";
 import { roundToSeconds } from "./plan-text.ts";
 import type { LogShown, RestorableWindow } from "./shapes.ts";
-import { restorableSpans } from "./spans.ts";
+import { canCopyRest, restorableSpans } from "./spans.ts";
 
 type Span = RestorableWindow[number];
 
 /** Undefined unless the volume has a base backup that a log follows. */
 export function showLog(world: World, volume: string, now: number): LogShown | undefined {
   const spans = listSpans(world, volume, now);
-  const recovery = findRecovery(world, volume, spans, now);
+  const recovery = findRecovery(world, volume, spans);
   if (spans.length === 0 && recovery === undefined) return undefined;
   return { window: roundToSeconds(spans), ...(recovery && { recovery }) };
 }
@@ -38,13 +38,20 @@ export function listUsableBackups(world: World, volume: string): readonly Backup
 
 /** Undefined if the log lacks the time. The node knows the log's branches, and takes an earlier base backup if this one is on another. */
 export function findBaseBackup(world: World, volume: string, at: number, now: number): Backup | undefined {
-  if (!listSpans(world, volume, now).some(({ from, until }) => from <= at && at <= until)) return undefined;
+  const isInWindow = listSpans(world, volume, now).some(({ from, until }) => from <= at && at <= until);
+  if (!isInWindow && findEndBefore(world, volume, at, now) === undefined) return undefined;
   const bases = listUsableBackups(world, volume).filter(({ database }) => database !== undefined);
   // The catalog lists only the newest backups.
   return bases.findLast(({ database }) => (database?.endedAt ?? Infinity) <= at) ?? bases[0];
 }
 
-function findRecovery(world: World, volume: string, spans: readonly Span[], now: number): LogShown["recovery"] {
+/** The window's end, if `at` is after it and the database's node can still copy the log up to `at`. */
+export function findEndBefore(world: World, volume: string, at: number, now: number): number | undefined {
+  const end = listSpans(world, volume, now).at(-1)?.until;
+  return end !== undefined && end < at && canCopyRest(world, volume) ? end : undefined;
+}
+
+function findRecovery(world: World, volume: string, spans: readonly Span[]): LogShown["recovery"] {
   const backups = listUsableBackups(world, volume);
   const last = spans.at(-1);
   // A backup is an ordinary one if the server has not answered at its time. The log may have gone on past it.
@@ -53,9 +60,7 @@ function findRecovery(world: World, volume: string, spans: readonly Span[], now:
   if (backup?.database?.logAfter === undefined) return undefined;
   const restore = findRestoreAfterBackup(world, volume)?.row;
   if (restore === undefined || (last?.from ?? 0) > (restore.endedAt ?? Infinity)) {
-    // A span reaches up to now because a restore has the node copy the rest first. A node that is lost cannot do that.
-    const until = last?.until === now ? surelyCopiedUntil(now) : (last?.until ?? 0);
-    const at = Math.max(backup.database.endedAt, until);
+    const at = Math.max(backup.database.endedAt, last?.until ?? 0);
     return { backup: backup.id, replay: { kind: "end" }, at, ...(hasCurrentLog(world, volume) && { isCurrent: true }) };
   }
 

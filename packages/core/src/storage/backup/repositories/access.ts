@@ -11,6 +11,7 @@
  * | list                 | those that the volume has used. For an operator, also those of its earlier namesakes    |
  * | a restore's note     | that of the last backup                                                                 |
  */
+import { shownBackupId } from "../newest.ts";
 import { agentSupports } from "../../../cluster/agent/state.ts";
 import type { World } from "../../../kernel/world.ts";
 import { fullNameOfPart } from "../../../workloads/names/resolve.ts";
@@ -150,7 +151,7 @@ function mayOpen(world: World, job: VolumeJobRow, name: string): boolean {
 export function findKeyFault(world: World, job: VolumeJobRow): string | null {
   const backup = isInClusterStorage(world, job) ? findNamedBackup(world, job) : undefined;
   if (backup === undefined || mayOpen(world, job, repositoryOf(backup))) return null;
-  return `backup ${backup.id} is in the repository of an earlier owner, which only an operator of the whole cluster can restore from`;
+  return `backup ${shownBackupId(backup)} is in the repository of an earlier owner, which only an operator of the whole cluster can restore from`;
 }
 
 /** Why an agent that knows only the shared repository cannot do the job, or null. */
