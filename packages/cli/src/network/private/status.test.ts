@@ -39,3 +39,11 @@ it("the status has nodes, tunnels, refusals and what is wrong, and prints an age
   expect(text).toContain("a1 does not reach a3 at UDP port 7401\ncannot enforce yet: node a4 has no router");
   expect(text).not.toContain("\u001b");
 });
+
+it("a path without an answer is shown as an attempt, and claims nothing about earlier handshakes", () => {
+  const peers = [
+    { peer: "a2", via: "n1", endpoint: null, handshakeAgeMs: null, roundTripMs: null, sentBytes: 0, receivedBytes: 0 },
+  ];
+  const text = formatStatus({ ...status, nodes: [{ ...node, peers }] }, false, 120);
+  expect(text).toMatch(/^a1 +a2 +none \(trying through n1\) +- +- +no answer/m);
+});

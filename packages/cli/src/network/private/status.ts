@@ -45,12 +45,18 @@ const nodeColumns: readonly Column<NetworkNodeShown>[] = [
   { title: "NOTES", cell: formatTraits, long: "wrap" },
 ];
 
+function formatPath({ via, roundTripMs }: PeerStatus): string {
+  const way = via === null ? "direct" : `through ${printable(via)}`;
+  return roundTripMs === null ? `none (trying ${way})` : way;
+}
+
 const tunnelColumns: readonly Column<PeerStatus & { readonly node: string }>[] = [
   { title: "FROM", cell: ({ node }) => node },
   { title: "TO", cell: ({ peer }) => printable(peer) },
-  { title: "PATH", cell: ({ via }) => (via === null ? "direct" : `through ${printable(via)}`) },
+  { title: "PATH", cell: formatPath },
   { title: "ENDPOINT", cell: ({ endpoint }) => printable(endpoint ?? "-"), spare: 1 },
-  { title: "HANDSHAKE", cell: ({ handshakeAgeMs: ageMs }) => (ageMs === null ? "never" : `${humanDuration(ageMs)} ago`) },
+  // WireGuard knows only the handshakes of the present path, so a pair without one may well have worked before.
+  { title: "HANDSHAKE", cell: ({ handshakeAgeMs: ageMs }) => (ageMs === null ? "-" : `${humanDuration(ageMs)} ago`) },
   { title: "PROBE", cell: ({ roundTripMs }) => (roundTripMs === null ? "no answer" : `${roundTripMs.toFixed(1)} ms`) },
   { title: "SENT", cell: ({ sentBytes }) => bytesText(sentBytes), right: true, spare: 2 },
   { title: "RECEIVED", cell: ({ receivedBytes }) => bytesText(receivedBytes), right: true, spare: 2 },
