@@ -134,6 +134,7 @@ export const agents: Table<
         ? ["unavailable"]
         : []),
       ...(isOutdated(row) ? ["outdated"] : []),
+      ...((row.report?.state.warnings ?? []).length > 0 ? ["warnings"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.drbd !== undefined ? ["drbd"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.volumeUsage !== undefined ? ["volume-usage"] : []),
       ...(row.report?.state.hostName === undefined ? [] : [`host-name/${row.report.state.hostName}`]),

@@ -7,7 +7,7 @@ import { cloudCertificateEvents } from "./events.ts";
 import { overdueMs, cloudCertificateProblem } from "./show.ts";
 import { cloudCertificates, evolveCloudCertificate, type CloudCertificateRow } from "./state.ts";
 
-const cloudCertificateStuck: Condition<CloudCertificateRow> = {
+export const cloudCertificateStuck: Condition<CloudCertificateRow> = {
   name: "cloud-certificate-stuck",
   about: "a cloud's certificate is not issued, attached, renewed or deleted",
   severity: "warning",

@@ -1,7 +1,8 @@
 /** The one list of what is wrong (docs/internals/monitoring.md). A finding that has lasted for its rule's time is stored as an alert. */
 import { alertId } from "../../kernel/alert-id.ts";
+import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { byName, type World } from "../../kernel/world.ts";
+import { byName, type Stored, type World } from "../../kernel/world.ts";
 import type { Statement } from "../alert/events.ts";
 import { matches } from "../alert/names.ts";
 import { showAlert, showStatementDetail } from "../alert/show.ts";
@@ -33,13 +34,19 @@ export function findingsOf(world: World, conditions: Conditions, thing: Thing, n
   const subject = world.get(byName(thing.noun), thing.id);
   const pending = own.flatMap((condition) => {
     if (subject === undefined || !("check" in condition) || firing.some(({ rule }) => rule === condition.name)) return [];
-    const { enabled = true, subjects = "*" } = world.get(alertRuleTable, condition.name)?.row ?? {};
-    if (!enabled || !matches(subjects, thing.id)) return [];
-    const found = checkCondition(world.confinement?.whole ?? world, condition, subject, now);
-    if (found === null || found === "unknown") return [];
+    const found = findNow(world, condition, subject, now);
+    if (found === undefined) return [];
     return showPending(condition.name, thing, statementFrom(found, found.severity ?? condition.severity));
   });
   return orderByEffect([...firing, ...pending]);
+}
+
+/** What a condition finds without waiting for its rule's time, if the rule is on and covers the subject. */
+export function findNow(world: World, condition: Condition, subject: Stored, now: number): Finding | undefined {
+  const { enabled = true, subjects = "*" } = world.get(alertRuleTable, condition.name)?.row ?? {};
+  if (!enabled || !matches(subjects, subject.id)) return undefined;
+  const found = checkCondition(world.confinement?.whole ?? world, condition, subject, now);
+  return found === null || found === "unknown" ? undefined : found;
 }
 
 export function showFinding(alert: Alert): FindingShown {

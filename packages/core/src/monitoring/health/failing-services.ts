@@ -1,6 +1,7 @@
 /**
  * Adds to a verdict the services that do not serve and have no alert. An alert waits for its rule's time, and leaves out a single client who
- * repeats one path, because anybody could page the operator in that way. `aether health` pages nobody, so it warns of both at once.
+ * repeats one path, because anybody could page the operator in that way. `aether health` pages nobody, so it warns of both at once,
+ * and of the faults in pending-faults.ts.
  */
 import { toOutage, type Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
@@ -9,7 +10,6 @@ import { endsUpStopped, isPreview, services } from "../../delivery/application/s
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
-import { alertId, subjectOf } from "../../kernel/alert-id.ts";
 import { nodeOrigin } from "../../kernel/condition.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
@@ -19,11 +19,10 @@ import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { isUnready } from "../../workloads/placement/state.ts";
-import { alertRuleTable } from "../alert-rule/rules.ts";
-import { alerts, isCovered, silencePatterns } from "../alert/state.ts";
 import { maySeeThing } from "../finding/visibility.ts";
 import { countLastRequests, findFailures, listRecent, type RecentCounts } from "./failed-requests.ts";
 import { hasFault, isInterrupted, listActive } from "./interruptions.ts";
+import { isLeftToAlerts, isSilenced, listPendingFaults } from "./pending-faults.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { buildReason, withStatus } from "./wording.ts";
 
@@ -59,6 +58,7 @@ export function withFailingServices(world: World, verdict: Verdict, traffic: Rec
   const reasons = [
     ...verdict.reasons,
     ...toReason(serviceDown.name, harmful),
+    ...listPendingFaults(world, reader, now),
     ...toReason(
       routeFailing,
       others.map((outage) => withStoppedCompanion(world, ids, outage)),
@@ -153,16 +153,6 @@ function describeErrors(visitors: Traffic): string {
   const where = failedPaths.length > 0 ? `, at ${failedPaths.join(" and ")}` : "";
   return `has failed ${countLastRequests(visitors)}${who}${where}`;
 }
-
-/** Whether an alert names the service already, or the operator wants to hear nothing of it. */
-function isLeftToAlerts(world: World, rule: string, service: string): boolean {
-  if (world.get(alertRuleTable, rule)?.row.enabled === false) return true;
-  if (isSilenced(world, rule, service)) return true;
-  return world.by(alerts, "firing", rule).some(({ id, row }) => subjectOf(id) === service || row.subjects.includes(service));
-}
-
-const isSilenced = (world: World, rule: string, service: string): boolean =>
-  isCovered(silencePatterns(world), alertId(rule, service));
 
 /** One reason for all. It has no origin, because at the head of a node's findings it would hide their remedy. */
 function toReason(rule: string, [first, ...others]: readonly Outage[]): readonly Reason[] {

@@ -35,6 +35,9 @@ export const countsMs = 3_600_000;
 /** The entrances are read once in each step, so a step's figures are of some time within a step before and after its start. */
 export const stepMs = 10_000;
 
+/** A node may take so long to report a fault, such as a broken tunnel. */
+export const reportedWithinMs = 60_000;
+
 export interface Explanation {
   /** From the symptom to the cause. */
   readonly links: readonly Link[];

@@ -94,8 +94,11 @@ export function listUnmetNeeds(template: Template, nodes: readonly string[], inq
     const name = isOwn(inquiry.world, inquiry.caller, id) ? fullNameOf(inquiry.world, id) : id;
     const outage = explainOutage(id, inquiry);
     if (outage !== undefined) return because(link(outage.links[0]?.thing ?? "", `it lacks ${name}, which it uses`), outage);
-    const path = isKnownTo(inquiry.world, inquiry.caller, id) ? explainPath(nodes, nodesOf(inquiry, id), inquiry) : undefined;
-    return path === undefined ? [] : because(link(path.links[0]?.thing ?? "", `it does not reach ${name}, which it uses`), path);
+    const targets = isKnownTo(inquiry.world, inquiry.caller, id) ? nodesOf(inquiry, id) : [];
+    const cutOff = nodes.filter((node) => explainPath([node], targets, inquiry) !== undefined);
+    const path = explainPath(cutOff, targets, inquiry);
+    const text = `from ${cutOff.join(", ")} it does not reach ${name}, which it uses`;
+    return path === undefined ? [] : because(link(path.links[0]?.thing ?? "", text), path);
   });
 }
 

@@ -10,10 +10,11 @@ import { EntranceReported } from "../../delivery/ingress/events.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { fences, isFencedOff } from "../../fencing/fence/state.ts";
 import { PowerRequested } from "../../fencing/power/events.ts";
+import { someOf } from "../../kernel/text/some-of.ts";
 import { hasFailed, operations, targets } from "../../maintenance/operation/state.ts";
 import { NetworkNodeReported } from "../../network/node/events.ts";
 import { networkNodes, routerOf } from "../../network/node/state.ts";
-import { brokenPathsOf } from "../../network/status/status.ts";
+import { brokenPathsOf, findCommonEnd } from "../../network/status/status.ts";
 import { formatBrokenPath } from "../../network/status/wording.ts";
 import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { askOperator, because, change, fault, firstOf, isTenant, link, startOfStreak } from "./chain.ts";
@@ -205,7 +206,14 @@ export function explainNetwork(node: string, inquiry: Inquiry, peers?: readonly 
       history.of(nodeTopic(node), NetworkNodeReported),
       ({ event: { state } }) => state.state === "ready" && state.brokenPaths.some(({ peer }) => peer === path.peer),
     );
-    const text = `the tunnel between ${node} and ${path.peer} is broken: ${formatBrokenPath(node, path, settings.port)}`;
+    const report = formatBrokenPath(node, path, settings.port);
+    const common = findCommonEnd(world);
+    if (common !== undefined && [node, path.peer].includes(common.node))
+      return fault(
+        link(thing, `${common.node} has no working tunnel to ${someOf(common.peers, 3)}: ${report}`, onset),
+        `check the firewall and the network of ${common.node}; see: aether network status --node ${common.node}`,
+      );
+    const text = `the tunnel between ${node} and ${path.peer} is broken: ${report}`;
     return fault(link(thing, text, onset), `check the firewalls between them; see: ${next}`);
   }
   const report = stored.row.report?.state;

@@ -1,4 +1,5 @@
 /** What the entrances' counts show of a service whose instances are ready: errors, or requests that have begun to hang, be refused or be slow. */
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { failsVisitors, hasFailingShare, listToVisit } from "../../delivery/application/serving.ts";
 import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -15,7 +16,8 @@ import {
   sumCounts,
   type CountedRequests,
 } from "../health/failed-requests.ts";
-import { because, countsMs, link, notBefore, rootOf, stepMs, unknown, type Explanation, type Inquiry } from "./chain.ts";
+import { because, countsMs, isTenant, link, notBefore, reportedWithinMs, rootOf, stepMs, unknown, withNote } from "./chain.ts";
+import type { Explanation, Inquiry } from "./chain.ts";
 import { spanOfRelease } from "./definitions.ts";
 import { listEndedOutages } from "./ended-outages.ts";
 import { findErrorRun, findLastSuccess, type ErrorRun } from "./error-run.ts";
@@ -112,8 +114,24 @@ export function explainRequests(
   // A need that has failed since the onset comes first. The earlier errors may be over, and no undo of theirs would bring the service back.
   const isOvertaken = unmetNeeds.some((need) => !precedes(need, onset));
   const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
-  if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
+  if (cause === undefined) {
+    const unexplained: Explanation = {
+      ...unknown(effect, suggestChecks(name, inquiry)),
+      gravity,
+      note: describeOutside(template),
+    };
+    const isEarly = inquiry.now - onset.at < reportedWithinMs;
+    return isEarly
+      ? withNote(unexplained, "no cause is known yet, but a node may take a minute to report a fault: ask again")
+      : unexplained;
+  }
   return because(notBeforeRelease(notBefore(effect, cause), service, cause, inquiry), withOutsideRival(cause, template), gravity);
+}
+
+/** The status shows a tunnel's unanswered probes before its node reports it as broken. */
+function suggestChecks(name: string, inquiry: Inquiry): string {
+  const logs = `aether logs ${name}`;
+  return networkSettingsOf(inquiry.world) === undefined || isTenant(inquiry) ? logs : `aether network status; ${logs}`;
 }
 
 /** Begins with the requests that have failed since the service has lacked this need. The series has them only some steps later. */

@@ -64,23 +64,31 @@ export const noEntrance: Rule<Routed> = (routed, inquiry) => {
 
 export const failingEntrance: Rule<Routed> = (routed, inquiry) => {
   const open = [...inquiry.world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const targets = nodesOf(inquiry, routed.service);
   const failures = open.flatMap(({ id: node, row }) => {
-    const cause =
-      explainNode(node, inquiry, [...absenceRules, failedEntrance]) ??
-      explainPath([node], nodesOf(inquiry, routed.service), inquiry);
+    const own = explainNode(node, inquiry, [...absenceRules, failedEntrance]);
+    const unreached = own === undefined ? targets.filter((target) => explainPath([node], [target], inquiry) !== undefined) : [];
+    const cause = own ?? explainPath([node], unreached, inquiry);
     // An entrance that serves reports the faults of all hosts in one message.
     const message = row.report?.state.message ?? "";
     const isOfOthers =
       cause !== undefined &&
       isMild(cause) &&
       !routed.routes.some((route) => message.includes(isHttp(route) ? ` ${route.host}` : `${route.port}`));
-    return cause === undefined || isOfOthers ? [] : { node, cause };
+    return cause === undefined || isOfOthers
+      ? []
+      : { node, cause, unreached, servesNobody: own !== undefined || unreached.length === targets.length };
   });
   const grave = failures.filter(({ cause }) => !isMild(cause));
   const [first] = [...grave, ...failures];
   if (first === undefined) return undefined;
-  const isCutOff = grave.length === open.length;
-  const text = `${titleOf(routed)} ${isCutOff ? "cannot be reached" : `may fail at the entrance on ${first.node}`}`;
+  const isCutOff = grave.filter(({ servesNobody }) => servesNobody).length === open.length;
+  const name = fullNameOf(inquiry.world, routed.service);
+  const risk =
+    first.unreached.length === 0
+      ? `may fail at the entrance on ${first.node}`
+      : `may fail: the entrance on ${first.node} does not reach ${name} on ${first.unreached.join(", ")}`;
+  const text = `${titleOf(routed)} ${isCutOff ? "cannot be reached" : risk}`;
   // An entrance is drained on purpose, and the others serve.
   const isPlanned = !isCutOff && first.cause.cause === "change";
   const gravity = first.cause.gravity ?? (isCutOff ? undefined : "partial");

@@ -12,13 +12,15 @@
  * 6. Two rules come before all scores. A change after which a request has succeeded is no suspect, and remains a coincidence. And the
  *    subject's release that has not answered well yet, after one that did, ranks above every earlier change.
  * 7. A close runner-up is named, and the answer then has no undo that replaces data.
+ * 8. Most looks change nothing. One is the answer only if the failure began with it, and the nodes have had time to report a fault.
+ *    Otherwise it remains a coincidence, and no far weaker suspect takes its place.
  */
 import { deployments } from "../../delivery/deployment/state.ts";
 import { deploymentId } from "../../delivery/release/release.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
-import { countsMs, likely, reword, rootOf, stepMs, withNote, type Explanation, type Inquiry } from "./chain.ts";
+import { countsMs, likely, reportedWithinMs, reword, rootOf, stepMs, withNote, type Explanation, type Inquiry } from "./chain.ts";
 import type { Evidence, Onset } from "./evidence.ts";
 import { isHappening, readHappening, type Happening } from "./happenings.ts";
 import { topicOfThing, type Logged } from "./history.ts";
@@ -32,6 +34,8 @@ interface Suspect {
   readonly strength: Evidence["strength"];
   readonly kind?: Happening["kind"];
   readonly isIndirect?: boolean | undefined;
+  /** A look that rule 8 does not let be the answer. */
+  readonly isWeakSession?: boolean;
   /** The subject has worked after it had its whole effect. */
   readonly hasWorkedSince?: boolean;
   /** A release of the subject, before which requests succeeded, and after which none did. */
@@ -49,6 +53,8 @@ const halvedAfterMs = 10_000;
 const lookBackMs = 3_600_000;
 const scoreMin = 0.1;
 const closeShare = 0.3;
+/** Counts and checks date a failure only roughly. */
+const onsetSlackMs = 60_000;
 /** Of one type of event in one topic. A job that runs every minute must not cost more than one that runs every hour. */
 const happeningsMax = 20;
 
@@ -71,7 +77,7 @@ export function findCause(
   const found = listSuspects(things, onset, inquiry).filter((suspect) => !isGiven(suspect));
   const releaseIndex = Math.max(0, ...found.filter(({ isFailingRelease }) => isFailingRelease === true).map(indexOf));
   const isOutranked = (suspect: Suspect): boolean => found.includes(suspect) && indexOf(suspect) < releaseIndex;
-  const [best, ...others] = [...given, ...found].toSorted(
+  const [best, ...others] = [...given, ...withoutWeakSessions(found)].toSorted(
     (a, b) => Number(isOutranked(a)) - Number(isOutranked(b)) || b.score - a.score || indexOf(b) - indexOf(a),
   );
   if (best === undefined) return undefined;
@@ -82,6 +88,22 @@ export function findCause(
   const isUncontested = best.strength === "direct" ? best.isNamed && others.length === 0 : rivals.length === 0;
   const explanation = { ...best.explanation, rivals: rivals.slice(0, 2).flatMap((rival) => rootOf(rival.explanation) ?? []) };
   return best.strength !== "circumstantial" && isUncontested ? explanation : likely(withRunnerUp(explanation, rivals));
+}
+
+/** Rule 8 above. */
+function withoutWeakSessions(suspects: readonly Suspect[]): readonly Suspect[] {
+  const sessionScore = Math.max(0, ...suspects.filter(({ isWeakSession }) => isWeakSession === true).map(({ score }) => score));
+  return suspects.filter(
+    ({ isWeakSession, isFailingRelease, score }) =>
+      isWeakSession !== true && (isFailingRelease === true || score >= closeShare * sessionScore),
+  );
+}
+
+function beganWith({ span }: Happening, { at }: Logged, onset: Onset): boolean {
+  const { from = at, until = at } = span ?? {};
+  // An onset with an entry is exact. One from counts lies somewhere after the last good request.
+  const workedUntil = onset.index === undefined ? onset.workedUntil : onset.at;
+  return from - workedUntil <= onsetSlackMs && onset.at - until <= onsetSlackMs;
 }
 
 /** Rule 7 above. */
@@ -121,7 +143,9 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
       const happening = readHappening(logged, inquiry);
       if (happening === undefined || hasServedSince(happening, logged)) return [];
       const suspect = weigh(happening, logged, tie, onset);
-      return suspect === undefined || suspect.score < scoreMin ? [] : suspect;
+      if (suspect === undefined || suspect.score < scoreMin) return [];
+      const isTooEarly = inquiry.now - onset.at < reportedWithinMs;
+      return { ...suspect, isWeakSession: happening.kind === "look" && (isTooEarly || !beganWith(happening, logged, onset)) };
     });
   });
   return withoutIndirect(rankLooks(suspects, dependencies, inquiry));
@@ -152,7 +176,7 @@ function rankLooks(suspects: readonly Suspect[], dependencies: Dependencies, inq
   const restore = findRestoreAfter(indexOf(look), dependencies, inquiry);
   return restore === undefined
     ? remaining
-    : [...others, { ...look, isNamed: false, isIndirect: false, explanation: restore.explanation }];
+    : [...others, { ...look, isNamed: false, isIndirect: false, isWeakSession: false, explanation: restore.explanation }];
 }
 
 /** The newest completed one, of a volume that the subject needs. */

@@ -52,10 +52,16 @@ export const networkNodes: Table<NetworkNodeRow, "block" | "group" | "watches" |
     group: (row) => row.groups,
     watches: (row) => watchedGroups(row.groups),
     key: (row) => [...new Set(publicKeysOf(routerOf(row)))],
-    has: traitsOf,
+    has: (row) => [...traitsOf(row), ...(reportsFault(row) ? ["fault"] : [])],
   },
   due: (row) => row.relayedUntil ?? null,
 };
+
+function reportsFault(row: NetworkNodeRow): boolean {
+  const router = routerOf(row);
+  if (router === undefined) return row.report?.state.state === "unavailable";
+  return router.fault !== undefined || router.brokenPaths.length > 0;
+}
 
 /** For the view of a noun with the index `group`: a thing goes to the nodes that watch one of its groups. */
 export const toWatchers = { index: "group", watchedBy: { noun: networkNodes.name, index: "watches" } } as const;

@@ -5,12 +5,12 @@ import { entrances } from "../../delivery/ingress/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import { blockCount } from "../addressing/blocks.ts";
 import { networkNodes, routerOf, type NetworkNodeRow } from "../node/state.ts";
-import { brokenPathsOf, countTakenBlocks, isLost } from "./status.ts";
+import { brokenPathsOf, countTakenBlocks, findCommonEnd, isLost } from "./status.ts";
 import { formatBrokenPath } from "./wording.ts";
 
 const statusOf = (node: string) => ({ when: "to see it", command: `aether network status --node ${node}` });
 
-const pathBroken: Condition<NetworkNodeRow> = {
+export const pathBroken: Condition<NetworkNodeRow> = {
   name: "network-path-broken",
   effect: "visitors",
   about: "a node does not reach another through the private network",
@@ -18,14 +18,20 @@ const pathBroken: Condition<NetworkNodeRow> = {
   // Longer than a node that has died takes to be lost, which explains its paths.
   forMs: 60_000,
   recheckMs: 10_000,
+  cost: (world) => 1 + world.countBy(networkNodes, "has", "fault") / 10,
   check: (row, node, world) => {
     const settings = networkSettingsOf(world);
     const [first, ...others] = brokenPathsOf(world, row);
     if (settings === undefined || first === undefined || isLost(world, node)) return null;
     const rest = others.length === 0 ? "" : `; its paths to ${others.map(({ peer }) => peer).join(", ")} are broken too`;
+    const common = findCommonEnd(world)?.node;
     return {
       summary: `${formatBrokenPath(node, first, settings.port)}${rest}`,
       next: statusOf(node),
+      ...(common !== undefined && {
+        next: { ...statusOf(common), when: `every broken tunnel ends at ${common}, so check its firewall; see` },
+        origin: `${networkNodes.name}/${common}`,
+      }),
       // While the cluster counts, a pair that has never had a path keeps the nodes' ports.
       ...(settings.mode === "counting" && { severity: "warning" }),
       needsPerson: true,
@@ -33,7 +39,7 @@ const pathBroken: Condition<NetworkNodeRow> = {
   },
 };
 
-const unavailable: Condition<NetworkNodeRow> = {
+export const networkUnavailable: Condition<NetworkNodeRow> = {
   name: "network-unavailable",
   about: "a node has no router for the private network, or cannot change its rules",
   severity: "warning",
@@ -75,4 +81,4 @@ const addressesLow: Condition<NetworkNodeRow> = {
   },
 };
 
-export const networkConditions = [pathBroken, unavailable, addressesLow];
+export const networkConditions = [pathBroken, networkUnavailable, addressesLow];

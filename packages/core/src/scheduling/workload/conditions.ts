@@ -40,17 +40,19 @@ const overdueAfterMs = 1_000;
 /** A check reads several tables or plans its workload, so it counts as three checks, and as one more for every five placements. */
 const cost = (world: World, name: string): number => 3 + world.countBy(placements, "workload", name) / 5;
 
+export const workloadFailing: Condition<WorkloadRow> = {
+  name: "workload-failing",
+  about: "instances crash or are not ready, or a job has failed; critical when none is ready",
+  severity: "warning",
+  forMs: 300_000,
+  trace: traceWork,
+  recheckMs: 15_000,
+  cost,
+  check: checkFailing,
+};
+
 export const workloadConditions: readonly Condition<WorkloadRow>[] = [
-  {
-    name: "workload-failing",
-    about: "instances crash or are not ready, or a job has failed; critical when none is ready",
-    severity: "warning",
-    forMs: 300_000,
-    trace: traceWork,
-    recheckMs: 15_000,
-    cost,
-    check: checkFailing,
-  },
+  workloadFailing,
   {
     name: "vm-paused",
     about: "a virtual machine stands still, because the storage of one of its disks is full",

@@ -1,53 +1,19 @@
 /** `aether why` for failed requests: which of them belong to the present failure, and when a command in an instance explains them. */
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { decideServing } from "@aether/core/internal/delivery/application/serving";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import { recallVisit, type CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
+import { recallVisit } from "@aether/core/internal/monitoring/health/failed-requests";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { VolumeJobEnded, VolumeJobRequested } from "@aether/core/internal/storage/job/events";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
-import { unready, WhySite } from "./testing/why-site.ts";
+import { VisitedSite } from "./testing/visited-site.ts";
+import { unready } from "./testing/why-site.ts";
 
 const cache = '[[services]]\nname = "cache"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\n';
 const withCache = (release: number): string => serviceText(release, 'uses = ["cache"]') + cache;
-const stepMs = 10_000;
-
-class VisitedSite extends WhySite {
-  /** The newest first. */
-  readonly #counts = new Array<CountedRequests>();
-
-  override countsOf = (service: string) => (service === "web" ? this.#counts : []);
-
-  override trafficOf = (service: string) => {
-    const steps = [...Map.groupBy(this.#counts.toReversed(), ({ since }) => Math.ceil(since / stepMs) * stepMs)];
-    const sum = (column: "requests" | "errors") =>
-      steps.map(([, counts]) => counts.reduce((total, { traffic }) => total + traffic[column], 0));
-    return service === "web" ? { times: steps.map(([at]) => at), requests: sum("requests"), errors: sum("errors") } : undefined;
-  };
-
-  async visit(requests: number, status: 200 | 500): Promise<void> {
-    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors: status === 500 ? requests : 0 } });
-    await this.pass(1_000);
-  }
-
-  /** One count that has both. With `byClient`, one client has got all the errors and another the rest. */
-  async visitMixed(requests: number, errors: number, byClient = false): Promise<void> {
-    const client = { latency: noTraffic.latency, hung: 0 };
-    const clients = [
-      { ...client, requests: errors, errors },
-      { ...client, requests: requests - errors, errors: 0 },
-    ];
-    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors, ...(byClient && { clients }) } });
-    await this.pass(1_000);
-  }
-
-  async release(text: string): Promise<void> {
-    await this.deploy(text);
-    await this.pass(30_000);
-  }
-}
 
 async function afterExec(text: string): Promise<VisitedSite> {
   const site = new VisitedSite();
@@ -230,8 +196,37 @@ it("dates a failure from after the last request that succeeded", async () => {
 });
 
 describe("a command in an instance", () => {
-  it("explains the errors that follow it", async () => {
+  /** Visitors are served until the command, and get errors from then on. */
+  async function failingAfterExec(): Promise<VisitedSite> {
     const site = await afterExec(serviceText(1));
+    site.apply([ClusterConfigured.of("home", { configuration: { network: { mode: "counting" } } })]);
+    await site.pass(30_000);
+    await site.visit(4, 200);
+    await site.pass(15_000);
+    site.exec("web-r1", "sh");
+    await site.visit(4, 500);
+    return site;
+  }
+
+  it("is only listed while the nodes may not have reported a fault yet", async () => {
+    const site = await failingAfterExec();
+    const { cause, coincidences, note, next } = await site.ask("shop");
+    expect([cause, coincidences[0]?.text]).toEqual(["unknown", expect.stringContaining('"sh" was run in shop/web-r1.0')]);
+    expect(note).toContain("no cause is known yet");
+    expect(next).toBe("aether network status; aether logs shop/web");
+  });
+
+  it("is only listed if nothing shows that the errors began with it", async () => {
+    const site = await afterExec(serviceText(1));
+    await site.visit(4, 500);
+    await site.pass(90_000);
+    await site.visit(4, 500);
+    expect((await site.ask("shop")).cause).toBe("unknown");
+  });
+
+  it("explains the errors that began with it, once the nodes have had time to report a fault", async () => {
+    const site = await failingAfterExec();
+    await site.pass(90_000);
     await site.visit(4, 500);
     expect(await site.chain("shop")).toContain('most likely "sh" was run');
     expect((await site.ask("shop")).next).toBe("aether logs shop/web");
@@ -263,6 +258,8 @@ describe("a command in an instance", () => {
     await site.pass(20_000);
     site.exec("web-r1", "rm", "web-r1.0.5f3a9c1e");
     await site.pass(10_000);
+    await site.visit(4, 500);
+    await site.pass(90_000);
     await site.visit(4, 500);
     expect((await site.ask("shop")).cause).toBe(cause);
   });
@@ -338,6 +335,9 @@ describe("of two changes", () => {
       const servedIndex = site.world.index;
       await changes[second]?.(site);
       await site.pass(20_000);
+      await site.visit(5, 500);
+      // A command in an instance is blamed only after the nodes have had time to report a fault.
+      await site.pass(75_000);
       await site.visit(5, 500);
       const { chain, cause } = await site.ask("shop");
       expect(cause).toBe("change");

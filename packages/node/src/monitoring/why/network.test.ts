@@ -1,10 +1,14 @@
 /** `aether why` for the tunnels of the private network. */
 import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
+import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
+import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { AlertRuleSet } from "@aether/core/internal/monitoring/alert-rule/events";
+import { operator } from "@aether/core/internal/testing/rules-bench";
 import { NetworkNodeAdded, NetworkNodeReported } from "@aether/core/internal/network/node/events";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
-import { unready, WhySite } from "./testing/why-site.ts";
+import { exited, unready, WhySite } from "./testing/why-site.ts";
 
 /** The node reports that these peers, and no others, are silent. Returns the entry's index. */
 function reportSilent(site: WhySite, node: string, ...peers: readonly string[]): number {
@@ -32,7 +36,72 @@ function turnNetworkOn(site: WhySite): void {
   }
 }
 
+function askHealth({ world, clock }: WhySite) {
+  return withFailingServices(world, evaluateHealth(world, 1), { now: clock.now(), version: 0, countsOf: () => [] }, operator);
+}
+
+/** An instance on each of a1 and a2, behind the entrance on edge. */
+async function servingOnTwoNodes(): Promise<WhySite> {
+  const site = new WhySite();
+  await site.deploy(serviceText(1, 'constraints = { nodes = ["a1", "a2"] }'));
+  site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+  turnNetworkOn(site);
+  return site;
+}
+
+describe("health, before any alert,", () => {
+  it("warns of a broken tunnel for as long as why names it", async () => {
+    const site = await servingOnTwoNodes();
+    expect(askHealth(site).status).toBe("healthy");
+    reportSilent(site, "edge", "a1");
+    expect(askHealth(site)).toMatchObject({ status: "warning", headline: "edge does not reach a1 at UDP port 7401" });
+    reportSilent(site, "edge");
+    expect(askHealth(site).status).toBe("healthy");
+  });
+
+  it("leaves out a rule that is off", async () => {
+    const site = await servingOnTwoNodes();
+    site.apply([AlertRuleSet.of("network-path-broken", { settings: { enabled: false } })]);
+    reportSilent(site, "edge", "a1");
+    expect(askHealth(site).status).toBe("healthy");
+  });
+
+  it("warns of an entrance that has failed", async () => {
+    const site = await servingOnTwoNodes();
+    site.receipt("edge", "ReportEntrance", "edge", { phase: "failed", proxy: "builtin", host: "192.0.2.1", message: "no port" });
+    expect((await site.ask("shop")).certainty).toBe("proven");
+    expect(askHealth(site).headline).toContain("the entrance on edge does not serve");
+  });
+
+  it("warns of an instance that crashes beside one that serves", async () => {
+    const site = await servingOnTwoNodes();
+    await site.pass(120_000);
+    site.reportOf = ({ row }) => (row.slot === "0" ? exited(1, 3) : {});
+    await site.pass();
+    expect((await site.ask("shop")).cause).not.toBe("none");
+    expect(askHealth(site).reasons.map(({ rule }) => rule)).toEqual(["workload-failing"]);
+  });
+});
+
 describe("a broken tunnel", () => {
+  it("to one of two instances does not make the route unreachable", async () => {
+    const site = await servingOnTwoNodes();
+    reportSilent(site, "edge", "a1");
+    expect(await site.chain("shop")).toMatch(
+      /^web\.example\.com\/ may fail: the entrance on edge does not reach shop\/web on a1\n/,
+    );
+  });
+
+  it("points at the node that all broken tunnels have in common", async () => {
+    const site = await servingOnTwoNodes();
+    reportSilent(site, "edge", "a1");
+    reportSilent(site, "a2", "a1");
+    const { chain, next } = await site.ask("shop");
+    expect(chain.at(-1)?.text).toBe("a1 has no working tunnel to a2, edge: edge does not reach a1 at UDP port 7401");
+    expect(next).toBe("check the firewall and the network of a1; see: aether network status --node a1");
+    expect(askHealth(site).reasons[0]?.next.command).toBe("aether network status --node a1");
+  });
+
   it("between the entrance and an instance is named from its first report until it works again", async () => {
     const site = new WhySite();
     await site.deploy(serviceText(1, 'constraints = { nodes = ["a1"] }'));
@@ -60,7 +129,7 @@ because the tunnel between edge and a1 is broken: edge does not reach a1 at UDP 
     reportSilent(site, "a2", "a1");
     await site.fail("web", unready("no answer"));
     expect(await site.chain("web")).toContain(
-      "because it does not reach db, which it uses\nbecause the tunnel between a2 and a1 is broken",
+      "because from a1 it does not reach db, which it uses\nbecause the tunnel between a2 and a1 is broken",
     );
   });
 });

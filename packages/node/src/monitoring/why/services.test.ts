@@ -230,6 +230,8 @@ describe("a service", () => {
       // The controller of jobs would end this made-up job at once.
       await site.runner.stop();
       site.apply([VolumeJobRequested.of(restore, { task, tenant: null, dueAt: null })]);
+      expect((await site.ask("shop/web")).cause).toBe("unknown");
+      await site.pass(90_000);
       expect(await site.chain("shop/web")).toContain('most likely "psql" was run');
       expect((await site.ask("shop/web")).coincidences[0]?.text).toBe(
         "volume shop/db.0.data waits to be restored from a backup, by ops",
@@ -271,7 +273,7 @@ describe("a service", () => {
       await site.pass(25_000);
       site.exec("web-r1", "psql");
       const lookedAt = site.clock.now();
-      await site.pass(30_000);
+      await site.pass(90_000);
       const times = Array.from({ length: 12 }, (_, at) => site.clock.now() - (11 - at) * 10_000);
       const series = { times, requests: times.map(() => 5), errors: times.map((at) => (at >= lookedAt ? 5 : 0)) };
       site.trafficOf = (service) => (service === "web" ? series : undefined);

@@ -14,12 +14,12 @@ const when: Move["when"] = ({ presence, stopped }, { away }) =>
 
 const ask = ({ site, before }: Scene): Promise<Why> => site.terminal.readJson<Why>(`why ${hostOf(before.owner, "web")}`);
 
-/** A step just before may be as good a suspect. So beside a cause that is only likely, the planted one may be a rival. */
+/** A step just before may be as good a suspect. So unless a cause is proven, the planted one may be among the coincidences. */
 async function expectCause(scene: Scene, cause: string, repair: string): Promise<Why> {
   const why = await ask(scene);
   // The episode goes on after a wrong answer, so the repair comes first.
   await scene.aether(repair);
-  const links = why.certainty === "likely" ? [...why.chain, ...why.coincidences] : why.chain;
+  const links = why.certainty === "proven" ? why.chain : [...why.chain, ...why.coincidences];
   if (!links.some(({ text }) => text.includes(cause)))
     throw new Fault(`why does not say: ${cause}`, `${links.map(({ text }) => text).join("\n")}\n${JSON.stringify(why)}`);
   return why;
