@@ -60,7 +60,6 @@ const skippedTypes = new Set([
   "RoutingReported",
   "DeploymentCountersNoted",
   "CheckpointRecorded",
-  "DatabaseReported",
   "VolumeJobProgressed",
   "VolumeJobOrdered",
   "VolumeBackupsListed",

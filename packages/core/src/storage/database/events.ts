@@ -38,7 +38,7 @@ export const LogState = Schema.Union([
 ]);
 export type LogState = typeof LogState.Type;
 
-/** While only the end of the last span moves, its node sends one about once a minute. */
+/** Its node sends one only when something else than the end of the last span has changed. */
 export const DatabaseReport = Schema.Struct({
   database: DatabaseKind,
   /** The workload in which its server was last found. */
@@ -50,8 +50,6 @@ export const DatabaseReport = Schema.Struct({
   needsBase: Schema.NullOr(Schema.Struct({ cause: Schema.Literals(["new", "gap"]), since: Timestamp })),
   /** Oldest first. Read them by `restorableSpans`. */
   spans: Spans,
-  /** The repository has each write up to this time. It is later than the last piece if the node has found nothing left to copy. */
-  copiedUntil: optional(Timestamp),
 });
 export type DatabaseReport = typeof DatabaseReport.Type;
 

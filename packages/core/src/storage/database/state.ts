@@ -3,6 +3,7 @@ import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { DatabaseEvent, DatabaseReport, LogTerms } from "./events.ts";
+import { logLagMsMax } from "./limits.ts";
 
 export interface DatabaseRow extends DatabaseReport {
   /** The volume's node. With the incarnation, it names the host that gets the terms and their secrets. */
@@ -57,3 +58,6 @@ export function hasCurrentLog(world: World, volume: string): boolean {
   const row = world.get(databases, volume)?.row;
   return row?.terms != null && row.log.kind === "copying" && row.needsBase === null;
 }
+
+/** What the repository surely has of a current log, if its node is lost now. */
+export const surelyCopiedUntil = (now: number): number => now - logLagMsMax;

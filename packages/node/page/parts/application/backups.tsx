@@ -15,7 +15,7 @@ import { RestoreApplication } from "./restore.tsx";
 import { BackupTimeline } from "./timeline.tsx";
 
 const nouns = ["volume-backup", "volume-job", "volume", "workload", "database"];
-/** No event says that the window's beginning has moved. */
+/** No event says that the window has moved. */
 const windowAgeMs = 10_000;
 
 /** An application without volumes gets no card. */

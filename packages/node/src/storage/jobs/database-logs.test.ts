@@ -109,19 +109,14 @@ describe("a database", () => {
     expect(cluster.row).toBeUndefined();
   });
 
-  it("can return up to the time that its node has confirmed, and to its last piece once that node is behind or silent", async () => {
+  it("can return up to a minute ago without any event, until its node is behind or silent", async () => {
     const cluster = await Cluster.open();
     const spans = [{ from: cluster.clock.now(), until: cluster.clock.now() }];
     await cluster.reportLog({ spans });
     await cluster.pass(60_000);
     await cluster.reportLog({ spans });
     expect(cluster.events("DatabaseReported")).toHaveLength(1);
-    expect(cluster.shown.spans).toEqual(spans);
-
-    const copiedUntil = cluster.clock.now();
-    await cluster.reportLog({ spans, copiedUntil });
-    await cluster.pass(7_000);
-    expect([cluster.shown.spans, cluster.findings]).toEqual([[{ ...spans[0], until: copiedUntil }], []]);
+    expect([cluster.shown.spans, cluster.findings]).toEqual([[{ ...spans[0], until: cluster.clock.now() - 60_000 }], []]);
 
     await cluster.contact("a1", "suspected");
     expect(cluster.shown).toMatchObject({ spans, log: { kind: "behind", why: "a1 does not answer" } });

@@ -120,12 +120,11 @@ async function fillStage(scene: Scene, flags: string): Promise<void> {
 
 const stageVolume = ({ model }: Scene): string => volumeOf(model.applications[2], "postgres");
 
-/** Waits until the present is in the database's restorable window, and keeps it in a variable of the shell. */
+/** Waits until the database can return to the present, and keeps it in a variable of the shell. */
 export async function noteTime({ site: { terminal }, name, model }: Scene): Promise<void> {
-  const at = Date.now();
   await eventually(90_000, 1_000, async () => {
-    const { window = [] } = await terminal.readJson<{ window?: { until: number }[] }>(`app backup list ${name}`);
-    if ((window.at(-1)?.until ?? 0) < at) throw new Fault("the present is not in the restorable window", JSON.stringify(window));
+    const { stdout, stderr } = await terminal.read(`app restore ${name} --at ${new Date().toISOString()} --dry-run`);
+    if (!(stdout + stderr).includes("by its log")) throw new Fault("the database cannot return to the present", stdout + stderr);
   });
   terminal.variables.set(`time${model.period}`, new Date().toISOString());
   terminal.record(`time${model.period}=$(date --utc +%FT%T.%3NZ)`);

@@ -176,7 +176,6 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     const node = await Node.start();
     expect([await node.databases.flush(volume, "restore", never), node.pieces]).toEqual([null, []]);
     await node.noteBaseBackup();
-    await expect.poll(() => node.receipt?.copiedUntil, soon).toBeGreaterThanOrEqual(node.receipt!.spans[0]!.from + 2_000);
     const receipt = node.receipt;
     await node.expectNewPiece();
     await expect.poll(() => node.isIdleFor(6 * watchTimes.roundMs), soon).toBe(true);

@@ -48,8 +48,6 @@ export class DatabaseWatch {
   #copy: LogCopy | undefined;
   /** The beginning of the last round that left nothing to copy. */
   #currentAt = performance.now();
-  /** By `Date.now`: the repository has each write up to then. 0 until a round has proved that. */
-  #copiedUntil = 0;
   #fault: string | undefined;
   /** `off`: the server has been told to keep no log. `resumed`: it had been, and no base backup has been made since. */
   #keeping: "on" | "off" | "resumed" = "on";
@@ -82,7 +80,6 @@ export class DatabaseWatch {
     if (order?.terms == null || before?.terms == null || !isSameLog(before.terms, order.terms)) {
       this.#copy?.close();
       this.#copy = undefined;
-      this.#copiedUntil = 0;
       this.#currentAt = performance.now();
     }
     this.#aimCopy();
@@ -179,11 +176,8 @@ export class DatabaseWatch {
     const chooseBound = () => this.#chooseBound(found);
     const isAwaited = (copy.head?.at ?? Infinity) < (this.#order?.flushUntil ?? 0);
     const reason = purpose ?? (isAwaited ? "restore" : null);
-    const beganAt = Date.now();
     await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, chooseBound, reason));
-    if (copy.progress?.needsBase !== false) return;
-    this.#keeping = "on";
-    if (copy === this.#copy) this.#copiedUntil = beganAt;
+    if (copy.progress?.needsBase === false) this.#keeping = "on";
   }
 
   async #chooseBound({ mount }: Found): Promise<number> {
@@ -233,7 +227,6 @@ export class DatabaseWatch {
         obstacle,
         log,
         progress,
-        copiedUntil: this.#copiedUntil,
         bases: this.#order?.bases ?? [],
         wasOff: this.#keeping !== "on",
       };
