@@ -1,9 +1,9 @@
 /**
  * CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), which node:zlib does not offer. A start checks every file of two databases with
- * it, so it takes eight bytes a step, whose table look-ups do not wait for each other, and reads them as two words.
+ * it, so it takes 16 bytes a step, whose table look-ups do not wait for each other, and reads them as four words.
  */
-const steps = 8;
-/** The tables of slicing-by-8, end to end. Table k holds the CRC of a byte that is followed by k zero bytes. */
+const steps = 16;
+/** The tables of slicing-by-16, end to end. Table k holds the CRC of a byte that is followed by k zero bytes. */
 const tables = new Int32Array(steps * 256);
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte;
@@ -14,26 +14,27 @@ for (let byte = 0; byte < 256; byte++) {
 }
 
 export function crc32c(bytes: Uint8Array, from: number, to: number): number {
-  const t = tables;
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let crc = -1;
   let at = from;
   for (; at + steps <= to; at += steps) {
-    const low = crc ^ words.getInt32(at, true);
-    const high = words.getInt32(at + 4, true);
+    // The first word comes last, because it alone waits for the step before.
     crc =
-      (t[0x700 | (low & 0xff)] as number) ^
-      (t[0x600 | ((low >>> 8) & 0xff)] as number) ^
-      (t[0x500 | ((low >>> 16) & 0xff)] as number) ^
-      (t[0x400 | (low >>> 24)] as number) ^
-      (t[0x300 | (high & 0xff)] as number) ^
-      (t[0x200 | ((high >>> 8) & 0xff)] as number) ^
-      (t[0x100 | ((high >>> 16) & 0xff)] as number) ^
-      (t[high >>> 24] as number);
+      wordCrc(words.getInt32(at + 12, true), 0) ^
+      wordCrc(words.getInt32(at + 8, true), 4) ^
+      wordCrc(words.getInt32(at + 4, true), 8) ^
+      wordCrc(crc ^ words.getInt32(at, true), 12);
   }
-  for (; at < to; at++) crc = (crc >>> 8) ^ (t[(crc ^ (bytes[at] as number)) & 0xff] as number);
+  for (; at < to; at++) crc = (crc >>> 8) ^ (tables[(crc ^ (bytes[at] as number)) & 0xff] as number);
   return (crc ^ -1) >>> 0;
 }
+
+/** The CRC of four bytes that are followed by `zeros` zero bytes. */
+const wordCrc = (word: number, zeros: number): number =>
+  (tables[((zeros + 3) << 8) | (word & 0xff)] as number) ^
+  (tables[((zeros + 2) << 8) | ((word >>> 8) & 0xff)] as number) ^
+  (tables[((zeros + 1) << 8) | ((word >>> 16) & 0xff)] as number) ^
+  (tables[(zeros << 8) | (word >>> 24)] as number);
 
 /** LevelDB stores CRCs masked, since it also computes CRCs of strings that hold CRCs. */
 export function maskedCrc(bytes: Uint8Array, from: number, to: number): number {

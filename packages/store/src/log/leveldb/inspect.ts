@@ -3,9 +3,10 @@
  * write-ahead records that do not verify without an error, and ends the process when a compaction meets keys out of order; so
  * whatever is altered must be found here.
  */
-import { open, readdir, readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { orMissing } from "../folder.ts";
+import { readFiles } from "./files.ts";
 import { type FileState, readRecords } from "./records.ts";
 import { tableFault } from "./table.ts";
 import { VarintReader } from "./varint.ts";
@@ -21,17 +22,20 @@ export async function inspectDatabase(folder: string): Promise<FileState> {
   const manifest = await readFile(join(folder, current.trim())).catch(orMissing);
   if (manifest === undefined) return damaged(current.trim(), "it is gone");
   const live: Live = { tables: new Set(), log: 0 };
-  let worst = await named(current.trim(), () => readRecords(manifest, (record) => applyEdit(live, record)));
-  const scratch = new ReusedBuffer();
-  for (const name of names.toSorted()) {
+  let worst = named(
+    current.trim(),
+    readRecords(manifest, (record) => applyEdit(live, record)),
+  );
+  if (worst.state === "damaged") return worst;
+  // An older log or a table outside the manifest is what a crash left of work that was done again or never finished.
+  const inUse = names.toSorted().filter((name) => {
     const number = Number.parseInt(name, 10);
-    if (worst.state === "damaged") return worst;
-    let state: FileState = { state: "whole" };
-    // An older log or a table outside the manifest is what a crash left of work that was done again or never finished.
-    if (name.endsWith(".log") && number >= live.log) state = await named(name, () => inspectLog(join(folder, name), scratch));
-    else if (/\.(ldb|sst)$/.test(name) && live.tables.delete(number))
-      state = await named(name, () => inspectTable(join(folder, name), scratch));
-    if (state.state !== "whole") worst = state;
+    return name.endsWith(".log") ? number >= live.log : /\.(ldb|sst)$/.test(name) && live.tables.delete(number);
+  });
+  for await (const { name, bytes } of readFiles(folder, inUse)) {
+    const state = named(name, name.endsWith(".log") ? readRecords(bytes, () => undefined) : inspectTable(bytes));
+    if (state.state === "damaged") return state;
+    if (state.state === "torn") worst = state;
   }
   // Each table that was found has been deleted from the set, so any that is left is missing.
   const [gone] = live.tables;
@@ -40,48 +44,13 @@ export async function inspectDatabase(folder: string): Promise<FileState> {
 
 const damaged = (name: string, detail: string): FileState => ({ state: "damaged", detail: `${name}: ${detail}` });
 
-/** Runs the inspection, and puts the file's name before what it finds. */
-async function named(name: string, inspect: () => FileState | Promise<FileState>): Promise<FileState> {
-  const found = await inspect();
-  return found.state === "whole" ? found : { state: found.state, detail: `${name}: ${found.detail}` };
-}
+/** Puts the file's name before what was found in it. */
+const named = (name: string, found: FileState): FileState =>
+  found.state === "whole" ? found : { state: found.state, detail: `${name}: ${found.detail}` };
 
-/** Files may go while another process has the database open; then opening it is refused anyway. */
-async function inspectLog(path: string, scratch: ReusedBuffer): Promise<FileState> {
-  const file = await scratch.read(path).catch(orMissing);
-  return file === undefined ? { state: "whole" } : readRecords(file, () => undefined);
-}
-
-async function inspectTable(path: string, scratch: ReusedBuffer): Promise<FileState> {
-  const file = await scratch.read(path).catch(orMissing);
-  const detail = file === undefined ? undefined : tableFault(file);
+function inspectTable(file: Buffer): FileState {
+  const detail = tableFault(file);
   return detail === undefined ? { state: "whole" } : { state: "damaged", detail };
-}
-
-/**
- * One reused buffer for all files, which have some megabytes each. A new buffer for each would make V8 run full collections, at a quarter
- * of the checks' time.
- */
-class ReusedBuffer {
-  #bytes = Buffer.alloc(0);
-
-  /** The whole file; valid until the next one is read. Rejects as open and read do. */
-  async read(path: string): Promise<Buffer> {
-    const file = await open(path);
-    try {
-      const { size } = await file.stat();
-      if (size > this.#bytes.length) this.#bytes = Buffer.allocUnsafeSlow(size);
-      let have = 0;
-      while (have < size) {
-        const { bytesRead } = await file.read(this.#bytes, have, size - have, have);
-        if (bytesRead === 0) break;
-        have += bytesRead;
-      }
-      return this.#bytes.subarray(0, have);
-    } finally {
-      await file.close();
-    }
-  }
 }
 
 interface Live {
