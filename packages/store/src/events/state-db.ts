@@ -14,6 +14,7 @@
 import { readdir } from "node:fs/promises";
 import { Level } from "level";
 import { orMissing } from "../log/folder.ts";
+import { maxOpenFiles } from "../log/level-db.ts";
 import { inspectDatabase } from "../log/leveldb/inspect.ts";
 import { readPages } from "../log/leveldb/pages.ts";
 import { readU64, writeU64 } from "./audit-chain.ts";
@@ -152,6 +153,7 @@ export async function openLevelDbState(dir: string): Promise<StateDb> {
     compression: false,
     // rows are read from memory: what is read here, at a start or for a snapshot, is read once
     cacheSize: 1024 * 1024,
+    maxOpenFiles,
     writeBufferSize: 8 * 1024 * 1024,
   });
   await db.open();

@@ -6,6 +6,14 @@ import type { KeyValue, Op } from "./ports.ts";
 
 const MiB = 1024 * 1024;
 
+/**
+ * LevelDB maps each open table into memory, and a start reads them all: by default up to 990 would stay resident, which is the whole log.
+ * This is the least that LevelDB allows.
+ */
+export const tablesOpenMax = 64;
+/** LevelDB sets ten aside for its other files. */
+export const maxOpenFiles = tablesOpenMax + 10;
+
 const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Error && ((error as { code?: string }).code === code || hasCode(error.cause, code));
 
@@ -53,6 +61,7 @@ export async function openLevelDb(path: string, options: { readonly create: bool
     createIfMissing: options.create,
     compression: false,
     cacheSize: MiB,
+    maxOpenFiles,
   });
   try {
     await db.open();
