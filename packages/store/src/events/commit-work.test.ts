@@ -79,6 +79,27 @@ it("the flush of a steady load reaches LevelDB in one call, which leaves no copy
   expect(batch).toHaveBeenCalledExactlyOnceWith(expect.any(Array), { sync: true });
 });
 
+it("a flush outpaces a member that changes 500 rows in each turn of the event loop, so that flushes do not grow", async () => {
+  const rows = 8_192;
+  const change = (count: number): void => {
+    member.fill(count, Number.MAX_SAFE_INTEGER);
+    member.commit();
+  };
+  let isLoaded = true;
+  const immediate = (resume: () => void): void =>
+    eventLoop.immediate(() => {
+      if (isLoaded) change(500);
+      resume();
+    });
+  const member = await OneMember.start({ flushMs: 60_000, flushRows: 1_000_000, timing: { ...eventLoop, immediate } });
+  members.push(member);
+  member.lead();
+  change(rows);
+  const flushed = await member.store.flush();
+  isLoaded = false;
+  expect(member.store.applied - flushed).toBeLessThan(rows / 2);
+});
+
 // A member that restarts alone serves its flushed rows, so their age is a promise (docs/concepts/without-members.md).
 it("a busy member flushes on time, and writes a row once however often the row has changed", async () => {
   const { member, written, apply, passFlushTime } = await watchedMember();

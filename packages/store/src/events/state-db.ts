@@ -102,26 +102,26 @@ export function numberKey(kind: "s" | "h" | "c", n: number): Buffer {
 export const keyNumber = (key: Uint8Array): number =>
   readU64(Buffer.from(key.buffer, key.byteOffset, key.byteLength), key.length - 8);
 
-/** LevelDB copies what is put into a batch on the calling thread: so many at a time, between which others get their turn. */
-const putsPerStep = 512;
-const bytesPerStep = 4 * 1024 * 1024;
-
 /**
  * A write up to this size is handed over in one call, and its copy is freed when it ends. The copy of one that is put together in steps is
  * freed only by a full garbage collection, and V8 does not know of its size. So the flushes of a steady load must stay below this.
  */
 export const putsAtOnceMax = 4_096;
+const bytesAtOnceMax = 4 * 1024 * 1024;
 
-/** One atomic, synced write. A large one is put together in steps, with turns of the event loop between them. */
+/**
+ * One atomic, synced write. LevelDB copies it on the calling thread, so a large one is put together in steps, with turns of the event loop
+ * between them. A step must take far more rows than a turn changes, or the next flush would be larger still.
+ */
 async function writeInSteps(db: Level<Uint8Array, Uint8Array>, ops: readonly StateOp[]): Promise<void> {
   const all = ops.reduce((sum, op) => sum + (op.type === "put" ? op.value.length : 0), 0);
-  if (ops.length <= putsAtOnceMax && all <= bytesPerStep) return db.batch(ops as StateOp[], { sync: true });
+  if (ops.length <= putsAtOnceMax && all <= bytesAtOnceMax) return db.batch(ops as StateOp[], { sync: true });
   const batch = db.batch();
   try {
     let puts = 0;
     let bytes = 0;
     for (const op of ops) {
-      if (puts === putsPerStep || bytes >= bytesPerStep) {
+      if (puts === putsAtOnceMax || bytes >= bytesAtOnceMax) {
         await new Promise((resolve) => setImmediate(resolve));
         puts = 0;
         bytes = 0;

@@ -25,6 +25,11 @@ import { Damaged, unseal } from "./value-codec.ts";
 const stepRows = 256;
 const stepBytes = 512 * 1024;
 const stepPacks = 512;
+/**
+ * For each entry that a turn of the event loop has applied, a flush handles this many more rows before it yields again. It handles each row
+ * twice, so at most half as many rows change meanwhile as it writes. With one step a turn, a busy member's flushes grow to all its rows.
+ */
+const rowsPerEntry = 4;
 /** Chain digests in one value. */
 const chainEntries = 4_096;
 
@@ -173,7 +178,8 @@ export class StateDisk {
   private async write(state: AppliedState): Promise<Index> {
     // Nothing is new. The index is even lower when a restore has replaced `state` while this flush waited.
     if (state.applied.index <= this.meta.applied.index) return this.meta.applied.index;
-    await this.prepare(state);
+    const endStep = this.paceAgainst(state);
+    await this.prepare(state, endStep);
     // from here to the next await everything is of one moment
     const head = buildHead(state);
     const rows = state.rows.takeDirty();
@@ -188,7 +194,7 @@ export class StateDisk {
     let bytesInStep = 0;
     for (const row of rows) {
       if (inStep === stepRows || bytesInStep >= stepBytes) {
-        await this.othersTurn();
+        await endStep();
         inStep = 0;
         bytesInStep = 0;
       }
@@ -198,7 +204,7 @@ export class StateDisk {
     for (const pack of history) {
       if (pack !== null) this.pushPack(ops, "h", pack.first, pack.bytes);
       // Yields inside a large pack (null) and between packs, but not after the last.
-      if (pack?.more !== false) await this.othersTurn();
+      if (pack?.more !== false) await endStep();
     }
     for (let i = 0; i < digests.digests.length; i += chainEntries * digestBytes) {
       this.pushPack(ops, "c", digests.first + i / digestBytes, digests.digests.subarray(i, i + chainEntries * digestBytes));
@@ -217,14 +223,25 @@ export class StateDisk {
   }
 
   /** Hashes rows and packs answers in steps, so that the synchronous part of {@link write} has only what is applied meanwhile to do. */
-  private async prepare(state: AppliedState): Promise<void> {
+  private async prepare(state: AppliedState, endStep: () => Promise<void>): Promise<void> {
     for (let left = state.rows.staleCount; left > 0;) {
       const settled = state.rows.settleSome(Math.min(left, stepRows), stepBytes);
       // A digest that was requested meanwhile has hashed all rows.
       left = settled === 0 ? 0 : left - settled;
-      if (left > 0) await this.othersTurn();
+      if (left > 0) await endStep();
     }
-    for (let { seq } = state.sessions; state.sessions.packAhead(seq);) await this.othersTurn();
+    for (let { seq } = state.sessions; state.sessions.packAhead(seq);) await endStep();
+  }
+
+  /** Returns what a flush calls between two steps. It yields, unless the last turn has applied enough to need further steps. */
+  private paceAgainst(state: AppliedState): () => Promise<void> {
+    let stepsOwed = 0;
+    return async () => {
+      if (stepsOwed-- > 0) return;
+      const before = state.applied.index;
+      await this.othersTurn();
+      stepsOwed = Math.floor(((state.applied.index - before) * rowsPerEntry) / stepRows);
+    };
   }
 
   /** Returns the bytes that it has copied. */
