@@ -14,11 +14,19 @@ export const tablesOpenMax = 64;
 /** LevelDB sets ten aside for its other files. */
 export const maxOpenFiles = tablesOpenMax + 10;
 
+/** To free a range, LevelDB rewrites its newest 25 MiB or so, whatever the range's size. */
+const reclaimedBytesMin = 32 * MiB;
+
 const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Error && ((error as { code?: string }).code === code || hasCode(error.cause, code));
 
 /** On Node, level is classic-level, which has this; its types leave it out. */
 const destroyer = Level as unknown as { destroy(path: string): Promise<void> };
+/** The same holds for these. */
+interface Ranges {
+  approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
+  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
+}
 
 export interface FolderLock {
   release(): Promise<void>;
@@ -68,10 +76,20 @@ export async function openLevelDb(path: string, options: { readonly create: bool
   } catch (error) {
     throw hasCode(error, "LEVEL_LOCKED") ? new FolderBusy(path, error) : error;
   }
+  let reclaiming = Promise.resolve();
   return {
     batch: (ops, { sync }) => db.batch(ops as (Op & { readonly key: Buffer; readonly value: Buffer })[], { sync }),
     getSync: (key) => db.getSync(key as Buffer),
     pages: () => readPages(db.iterator({ highWaterMarkBytes: MiB, fillCache: false })),
-    close: () => db.close(),
+    reclaim(start, end) {
+      // After a fault of the disk LevelDB fails the next write, which is where the log notices it.
+      reclaiming = reclaiming.then(() => reclaimRange(db as unknown as Ranges, start, end)).catch(() => undefined);
+    },
+    close: () => reclaiming.then(() => db.close()),
   };
+}
+
+/** A deletion frees room only when it has sunk to the old value's level. Below keys that only rise, that takes gigabytes of later writes. */
+async function reclaimRange(db: Ranges, start: Uint8Array, end: Uint8Array): Promise<void> {
+  if ((await db.approximateSize(start, end)) >= reclaimedBytesMin) await db.compactRange(start, end);
 }

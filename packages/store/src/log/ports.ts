@@ -14,6 +14,8 @@ export interface KeyValue {
   getSync(key: Uint8Array): Uint8Array | undefined;
   /** Every pair, ascending by key, in pages of bounded size. */
   pages(): AsyncIterable<readonly (readonly [Uint8Array, Uint8Array])[]>;
+  /** Gives the disk back what the deleted keys from `start` up to `end` still take, in the background. A store in memory needs none. */
+  reclaim?(start: Uint8Array, end: Uint8Array): void;
   close(): Promise<void>;
 }
 

@@ -80,6 +80,7 @@ export class DurableLog implements LogStorage {
   async begin(): Promise<void> {
     await this.#guard.write(this.#guardNow());
     if (this.#stale.length > 0) await this.#inTurn(() => this.#clear(this.#stale));
+    else this.#reclaim();
   }
 
   /** Marks the log dead: what it knows can no longer be trusted, and every later call rejects. */
@@ -226,6 +227,11 @@ export class DurableLog implements LogStorage {
       await this.#keyValue.batch([floor, ...deletions(keys.slice(at, at + deletesPerWrite))], { sync: at === 0 });
       this.#writes++;
     }
+    this.#reclaim();
+  }
+
+  #reclaim(): void {
+    this.#keyValue.reclaim?.(blockKey(0), blockKey(this.#blocks.floor.id.index));
   }
 
   async #write(ops: readonly Op[]): Promise<void> {
