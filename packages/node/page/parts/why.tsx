@@ -23,7 +23,7 @@ export function WhyCard({ thing }: { readonly thing: string }) {
         {why.chain.map((link) => (
           <Line key={link.text} start={link.relation === "symptom" ? "" : link.relation} link={link} />
         ))}
-        {why.cause === "unknown" && <li>The cause is unknown: the log shows no change that explains it.</li>}
+        {why.cause === "unknown" && <li>The cause is unknown: the cluster's history has no change that explains it.</li>}
         {why.certainty === "likely" && <li>The cause is likely, not proven.</li>}
         {why.note !== undefined && <li>Note: {why.note}</li>}
         {why.undo !== null && (
@@ -58,7 +58,7 @@ function Next({ text }: { readonly text: string }) {
   );
 }
 
-const Line = ({ start, link: { text, at, index } }: { readonly start: string; readonly link: Link }) => (
+const Line = ({ start, link: { text, at, index, isRough } }: { readonly start: string; readonly link: Link }) => (
   <li>
     <p>
       {start !== "" && <span class="quiet">{start} </span>}
@@ -66,7 +66,8 @@ const Line = ({ start, link: { text, at, index } }: { readonly start: string; re
     </p>
     {at !== null && (
       <span class="quiet">
-        <Time at={at} exact />
+        {isRough && "about "}
+        <Time at={at} exact={!isRough} />
         {index !== null && `, entry ${index}`}
       </span>
     )}

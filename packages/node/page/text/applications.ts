@@ -23,6 +23,7 @@ const worstStates: readonly ShownState[] = [
   "failing",
   "down",
   "unreachable",
+  "unknown",
   "in-maintenance",
   "degraded",
   "empty",

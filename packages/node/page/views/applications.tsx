@@ -196,7 +196,7 @@ function Condition({ service }: { readonly service: ServiceShown }) {
     );
   if (trouble === null || (state !== "degraded" && state !== "deploying")) return null;
   const shown = shownServiceState(service);
-  return <Callout tone={toneOf(shown)} text={`${name} is ${shown}: ${trouble}`} />;
+  return <Callout tone={toneOf(shown)} text={`${name} ${shown === "unknown" ? "may be down" : `is ${shown}`}: ${trouble}`} />;
 }
 
 const Services = ({ application: { services, outages } }: { readonly application: Application }) => (

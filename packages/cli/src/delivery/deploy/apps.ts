@@ -55,7 +55,7 @@ const problemOf = (service: ServiceShown): string => printable(describeProblem(s
 /** Below the table, because the addresses leave a sentence no room in it. */
 function problemsText(list: readonly ServiceShown[]): string {
   const affected = list.filter(
-    (one) => (one.failing ?? one.findings) !== undefined || (one.state === "degraded" && one.trouble !== null),
+    (one) => (one.failing ?? one.findings ?? one.isUnheard) !== undefined || (one.state === "degraded" && one.trouble !== null),
   );
   const lines = affected.map((one) => `${one.fullName ?? one.name}: ${problemOf(one)}\n`);
   return lines.length === 0 ? "" : `\n${lines.join("")}`;
@@ -65,8 +65,8 @@ const failuresText = (list: readonly ServiceShown[]): string =>
   list.map(({ failing }) => (failing?.lastLines ? `\n${formatLastLines(failing.lastLines).join("\n")}\n` : "")).join("");
 
 const expiryText = ({ expiresAt }: ServiceShown): string => (expiresAt === undefined ? "-" : momentText(expiresAt).slice(0, 16));
-function readyText({ sides, stoppedInstances }: ServiceShown): string {
-  const counts = sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
+function readyText({ sides, stoppedInstances, isUnheard }: ServiceShown): string {
+  const counts = sides.map(({ ready, desired }) => `${isUnheard ? "?" : ready}/${desired}`).join(" + ") || "-";
   return stoppedInstances === undefined ? counts : `${counts}, ${stoppedInstances.length} stopped`;
 }
 

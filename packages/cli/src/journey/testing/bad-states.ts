@@ -229,7 +229,9 @@ async function loseData(site: Site): Promise<void> {
   await site.destroy([node]);
   // The operator begins when the alert arrives.
   await expect.poll(() => printed(site, "health"), patiently).toContain("the only copy");
-  expect(await followFirstRemedies(site)).toMatch(new RegExp(`^aether node recover ${node}`));
+  expect(await followFirstRemedies(site)).toMatch(
+    new RegExp(`^(aether (cluster start|node power ${node} on)\n)?aether node recover ${node}`),
+  );
   await expectAllVoters(site);
 }
 

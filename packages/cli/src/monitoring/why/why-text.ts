@@ -9,9 +9,10 @@ import type { Paint } from "../../base/terminal/shell.ts";
 export function formatWhy(why: Why, paint: Paint): readonly string[] {
   const { chain, cause, certainty, note, undo, next, coincidences, others, readFrom } = why;
   const timeText = (at: number): string => momentText(at).replace(`${momentText(Date.now()).slice(0, 10)} `, "");
-  const stamp = ({ at, index, relation }: Link): string => {
+  const roughText = (at: number): string => `about ${timeText(at + 30_000).slice(0, -":00".length)}`;
+  const stamp = ({ at, index, relation, isRough }: Link): string => {
     if (at === null || relation === "by") return "";
-    const time = `${relation === "symptom" ? "since " : ""}${timeText(at)}`;
+    const time = `${relation === "symptom" ? "since " : ""}${isRough ? roughText(at) : timeText(at)}`;
     return `  ${paint("dim", `(${time}${index === null ? "" : `, entry ${index}`})`)}`;
   };
   const line = (start: string, link: Link): string => `${start}${printable(link.text)}${stamp(link)}`;
@@ -24,7 +25,7 @@ export function formatWhy(why: Why, paint: Paint): readonly string[] {
       : ` since ${timeText(readFrom.at)} (entry ${readFrom.index}); earlier entries are compacted, or were not read`;
   return [
     ...chain.map((link) => line(link.relation === "symptom" ? "" : `  ${link.relation} `, link)),
-    ...(cause === "unknown" ? [`  the cause is unknown: the log shows no change that explains it${unread}`] : []),
+    ...(cause === "unknown" ? [`  the cause is unknown: the cluster's history has no change that explains it${unread}`] : []),
     ...(certainty === "likely" ? ["  the cause is likely, not proven"] : []),
     ...formatLastLines(why.lastLines ?? undefined),
     ...section(coincidencesTitle, coincidences),

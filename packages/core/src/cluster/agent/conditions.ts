@@ -4,6 +4,7 @@ import { members } from "../member/state.ts";
 import { diskFull, whyDiskIsFull } from "./full-disk.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
 import { isNameShared, nameShared } from "./view.ts";
+import { withReturnFirst } from "../member/conditions.ts";
 import { describeDeletedMachine } from "../member/deleted-machine.ts";
 import { recoveryRemedy } from "../member/recovery-remedy.ts";
 
@@ -26,9 +27,11 @@ export const nodeLost: Condition<AgentRow> = {
     )
       return null;
     if (row.contact !== "lost" || world.get(members, name)?.row.contact === "lost") return "unknown";
+    const recovery = recoveryRemedy(world, name);
+    const show = { when: "to see what ran there", command: `aether node show ${name}` };
     return {
       summary: `node ${name} is lost`,
-      next: recoveryRemedy(world, name) ?? { when: "to see what ran there", command: `aether node show ${name}` },
+      ...(recovery === undefined ? { next: show } : withReturnFirst(world, name, recovery)),
     };
   },
 };

@@ -1,4 +1,5 @@
 /** What can be wrong with members, as far as the rows show it. */
+import { agents } from "../agent/state.ts";
 import { theCluster } from "../cluster/state.ts";
 import { nodeOrigin, post, type Condition, type Finding } from "../../kernel/condition.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
@@ -6,7 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { targets } from "../../maintenance/operation/state.ts";
 import { nodeReboots } from "../../maintenance/reboot/state.ts";
 import { mayVote } from "./quorum.ts";
-import { hasJoined, joinedMembers, type NodeRow } from "./state.ts";
+import { hasJoined, joinedMembers, members, type NodeRow } from "./state.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { disruptionOf } from "../disruption/state.ts";
 import { describeDeletedMachine } from "./deleted-machine.ts";
@@ -55,12 +56,34 @@ function describeSilentHost(world: World, name: string): Finding {
   const down = downFinding(name, "hosts");
   const recovery = recoveryRemedy(world, name);
   const ifDead = recovery ?? replaceRemedy(name);
-  const fence = world.get(fences, name)?.row;
-  const isConfirmedOff = fence?.state === "proven" && fence.proof?.by === "operator";
   const holdsOnlyCopy = recovery === undefined && listKeptVolumes(world, name).length > 0;
   if (holdsOnlyCopy)
     return { ...down, alternatives: [{ ...ifDead, cost: { kind: "data", text: "its volumes, which have no backup" } }] };
-  return isConfirmedOff ? { ...down, next: ifDead, alternatives: [down.next] } : { ...down, alternatives: [ifDead] };
+  return isConfirmedOff(world, name) ? { ...down, next: ifDead, alternatives: [down.next] } : { ...down, alternatives: [ifDead] };
+}
+
+function isConfirmedOff(world: World, name: string): boolean {
+  const fence = world.get(fences, name)?.row;
+  return fence?.state === "proven" && fence.proof?.by === "operator";
+}
+
+/** A silent node that comes back has lost nothing. So that remedy precedes those for a dead host, until the host is known to be dead. */
+export function withReturnFirst(world: World, node: string, ifDead: Remedy, ...others: readonly Remedy[]) {
+  const hasLeft = world.get(agents, node)?.row.left ?? true;
+  const isGivenUp = isConfirmedOff(world, node) || hasLeft || describeMissingMachine(world, node) !== undefined;
+  return isGivenUp
+    ? { next: ifDead, alternatives: others }
+    : { next: returnRemedy(world, node), alternatives: [ifDead, ...others] };
+}
+
+/** An agent may have been joined by hand, and `aether cluster start` does not know such a host. */
+function returnRemedy(world: World, node: string): Remedy {
+  const provider = theCluster(world)?.row.provider ?? "local";
+  const isManaged =
+    provider === "local" || world.get(members, node) !== undefined || world.get(cloudInstances, node) !== undefined;
+  return isManaged
+    ? downFinding(node, provider).next
+    : { when: "to bring it back, run on its host", command: "sudo systemctl start aetherd" };
 }
 
 const replaceRemedy = (name: string): Remedy => ({ when: "if its machine is gone", command: `aether node replace ${name}` });

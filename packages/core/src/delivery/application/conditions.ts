@@ -1,6 +1,7 @@
 /** The finding for a service that has served, and has no ready instance now. */
 import type { Condition } from "../../kernel/condition.ts";
 import { isDown, traceWork } from "../../scheduling/workload/trace.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isActive, isUnready, placements, type Placement } from "../../workloads/placement/state.ts";
@@ -38,6 +39,8 @@ export const serviceDown: Condition<ServiceRow> = {
     if (outage === undefined) return null;
     // An instance that stays runs on without the cluster, and its node has its own alert.
     if (active.some((each) => each.row.stay === true && placementPresence(world, each.row) === "lost")) return null;
+    const silence = describeSilence(world, id);
+    if (silence !== undefined) return { summary: `service ${name} may be down: ${silence}`, next };
     if (outage.outlook !== "starting") return { summary: `service ${name} is down: ${outage.why}`, next };
     return active.some((placement) => hasBecomeUnready(placement, now)) ? { ...starting, delayFactor: 1 } : starting;
   },

@@ -202,6 +202,8 @@ export const ServiceShown = named(
     stoppedInstances: Schema.optionalKey(Texts),
     /** A stop, start or restart that has not ended. `waitsFor` is null once it is the service's turn. */
     order: Schema.optionalKey(Schema.Struct({ kind: OrderKind, waitsFor: maybe(Text) })),
+    /** All instances that were last ready are on silent nodes, and may still run. Lists then show the state as "unknown". */
+    isUnheard: Schema.optionalKey(Schema.Literal(true)),
     /** Why instances are missing. */
     trouble: maybe(Text),
     /** An instance is in a crash loop or has failed, whatever `state` says. Commands and the dashboard then show the state as "failing". */

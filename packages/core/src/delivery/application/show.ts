@@ -21,6 +21,7 @@ import {
 } from "./candidate-health.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
 import { isUntried } from "./hold.ts";
@@ -52,6 +53,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const hostAccess = grantedAccess(world, application, tenant);
   const { copyOf } = service.row;
   const lifetime = lifetimeOf(service.row);
+  const silence = describeSilence(world, service.id);
   return {
     name: service.id,
     fullName: fullNameOfService(service),
@@ -73,7 +75,8 @@ export function showService(world: World, service: Service, now: number): Servic
     ...(sides.stable !== undefined && hasCompleted(sides.stable) && { hasCompleted: true }),
     ...(world.get(routings, service.id)?.row.maintenance !== undefined && { isInMaintenance: true }),
     ...(service.row.settings.minAvailable !== null && { minAvailable: service.row.settings.minAvailable }),
-    trouble: shortSide === undefined ? null : preparationText(world, shortSide, now),
+    ...(silence !== undefined && { isUnheard: true }),
+    trouble: silence ?? (shortSide === undefined ? null : preparationText(world, shortSide, now)),
     ...(failing && { failing }),
     ...findingsField(world, [
       [services.name, service.id],

@@ -1,5 +1,6 @@
 import { post, traceToNode, type Condition } from "../../kernel/condition.ts";
 import { isUnsettled, showFence } from "./show.ts";
+import { withReturnFirst } from "../../cluster/member/conditions.ts";
 import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
 import { statement } from "../../workloads/placement/fence-progress.ts";
 
@@ -27,8 +28,7 @@ const check: Condition["check"] = (_row, node, world) => {
   const recovery = next.command === statement(node).command ? recoveryRemedy(world, node) : undefined;
   return {
     summary: `the fence of ${node} waits for a person: ${status}${waiting}`,
-    next: recovery ?? own,
-    alternatives: recovery === undefined ? [] : [own],
+    ...(recovery === undefined ? { next: own } : withReturnFirst(world, node, recovery, own)),
     needsPerson: true,
   };
 };

@@ -33,7 +33,7 @@ it("findings are ordered by their effect, and those with one cause stand togethe
   const order = ["volume:files", "agent:a2", "service:db", "route:web", "backup:home", "cpu:a1"];
   expect(listFindings(world, operator).map(({ id }) => id)).toEqual(order);
   expect(evaluateHealth(world, 1)).toMatchObject({
-    headline: "volume:files (and 5 more)",
+    headline: "volume:files (and 3 more)",
     reasons: order.map((alert) => ({ alert })),
   });
 });

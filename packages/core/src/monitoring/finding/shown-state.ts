@@ -10,9 +10,10 @@ export const shownState = <State extends string>(item: {
 
 export function shownServiceState(
   service: ServiceShown,
-): ServiceShown["state"] | "failing" | "down" | "unreachable" | "completed" {
+): ServiceShown["state"] | "failing" | "down" | "unreachable" | "unknown" | "completed" {
   const { state, failing, ready, findings = [] } = service;
   if (failing !== undefined) return "failing";
+  if (service.isUnheard === true && (state === "running" || state === "degraded")) return "unknown";
   if (state === "running" && findings.some(({ rule }) => rule === "route-failing")) return "failing";
   if (state === "degraded" && ready === 0) return "down";
   if (shownState(service) === "running" && service.hasCompleted === true) return "completed";

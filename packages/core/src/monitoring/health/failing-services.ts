@@ -14,6 +14,7 @@ import { nodeOrigin } from "../../kernel/condition.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 import type { World } from "../../kernel/world.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { hasReadyInstance, isDown, listNeeded } from "../../scheduling/workload/trace.ts";
 import { quoteNode } from "../../storage/volume/lacks.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
@@ -118,6 +119,8 @@ function findDown(world: World, id: string, now: number): Outage | undefined {
 
 /** An instance also counts as starting while it finds no node, gets no disk or fails its checks. None of these is sure to end. */
 function describeDown(world: World, { id, outlook, why }: Outage): string {
+  const silence = describeSilence(world, id);
+  if (silence !== undefined) return `may be down: ${silence}`;
   const [instance] = listActive(world, id);
   if (outlook !== "starting" || instance === undefined) return `is down: ${why}`;
   const obstacle = explainAwaitedDisk(world, instance.row);

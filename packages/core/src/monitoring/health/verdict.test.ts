@@ -18,7 +18,7 @@ it("names a member that is not heard before any alert does, and once when there 
   ];
   expect(verdict(bench, "n1", "n2")).toMatchObject({
     status: "critical",
-    headline: "member n2 does not answer (and 1 more)",
+    headline: "member n2 does not answer",
     reasons,
   });
   bench.apply(NodeLost.of("n2", {}));

@@ -4,7 +4,7 @@ import type { Finding, Severity } from "../../kernel/condition.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { showStatementDetail } from "../alert/show.ts";
 import { statementOf } from "../alert/state.ts";
-import { orderByEffect } from "../finding/order.ts";
+import { groupByOrigin, orderByEffect } from "../finding/order.ts";
 import { statementFrom } from "../finding/statement.ts";
 
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`;
@@ -46,6 +46,7 @@ export function withStatus(facts: Omit<Verdict, "status" | "headline">): Verdict
     return { ...facts, status: "healthy", headline };
   }
   const worst = reasons.some(({ severity }) => severity === "critical") ? "critical" : "warning";
-  const more = reasons.length === 1 ? "" : ` (and ${reasons.length - 1} more)`;
+  const problems = groupByOrigin(reasons).length;
+  const more = problems === 1 ? "" : ` (and ${problems - 1} more)`;
   return { ...facts, status: quorum.holds ? worst : "down", headline: `${first.summary.replace(/; .*/s, "")}${more}`, reasons };
 }

@@ -63,6 +63,7 @@ export type Rule<Subject> = (subject: Subject, inquiry: Inquiry) => Explanation 
 export interface Moment {
   readonly at?: number | null | undefined;
   readonly index?: number | null | undefined;
+  readonly isRough?: true;
 }
 
 /** Who has made a change. A row knows less than an entry. */
@@ -75,6 +76,7 @@ export const link = (thing: string, text: string, moment?: Moment | null): Link 
   thing,
   at: moment?.at ?? null,
   index: moment?.index ?? null,
+  ...(moment?.isRough && { isRough: true }),
 });
 
 /** The first rule that applies. */
@@ -95,7 +97,10 @@ export const isMild = ({ gravity }: Explanation): boolean => gravity === "mild";
 /** Puts an effect before its explanation. An effect without an entry of its own dates from the link behind it. */
 export function because(effect: Link, rest: Explanation, gravity?: Explanation["gravity"]): Explanation {
   const [behind] = rest.links;
-  const dated = effect.at === null && behind !== undefined ? { ...effect, at: behind.at, index: behind.index } : effect;
+  const dated =
+    effect.at === null && behind !== undefined
+      ? { ...link(effect.thing, effect.text, behind), relation: effect.relation }
+      : effect;
   return { ...rest, links: [dated, ...rest.links], gravity };
 }
 

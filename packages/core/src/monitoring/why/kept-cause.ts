@@ -9,10 +9,12 @@ import type { Link, Why } from "./shapes.ts";
 /** What to keep of the answer for an alert. Its first link is the alert itself. */
 export function toKeptCause({ chain: [, ...links], certainty }: Why): Cause | undefined {
   if (links.length === 0) return undefined;
-  const chain = links.toSpliced(1, links.length - causeLimits.links).map((each) => ({
-    ...each,
-    relation: each.relation === "by" ? ("by" as const) : ("because" as const),
-    text: each.text.slice(0, causeLimits.textChars).toWellFormed(),
+  const chain = links.toSpliced(1, links.length - causeLimits.links).map(({ relation, text, thing, at, index }) => ({
+    relation: relation === "by" ? ("by" as const) : ("because" as const),
+    text: text.slice(0, causeLimits.textChars).toWellFormed(),
+    thing,
+    at,
+    index,
   }));
   return { certainty: certainty ?? "unknown", chain };
 }

@@ -5,6 +5,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
 import { activePlacementsOf, isKnownTo, isOwn, listRefusals } from "../../network/status/refusals.ts";
 import { formatPort, formatRemedy } from "../../network/status/wording.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { SecretVersionSeen } from "../../workloads/secret-version/events.ts";
@@ -93,7 +94,11 @@ export function listUnmetNeeds(template: Template, nodes: readonly string[], inq
   return [...new Set(listNeededServices(template))].flatMap((id) => {
     const name = isOwn(inquiry.world, inquiry.caller, id) ? fullNameOf(inquiry.world, id) : id;
     const outage = explainOutage(id, inquiry);
-    if (outage !== undefined) return because(link(outage.links[0]?.thing ?? "", `it lacks ${name}, which it uses`), outage);
+    if (outage !== undefined) {
+      const isUnheard = isOwn(inquiry.world, inquiry.caller, id) && describeSilence(inquiry.world, id) !== undefined;
+      const lack = isUnheard ? `it uses ${name}, whose state is unknown` : `it lacks ${name}, which it uses`;
+      return because(link(outage.links[0]?.thing ?? "", lack), outage);
+    }
     const targets = isKnownTo(inquiry.world, inquiry.caller, id) ? nodesOf(inquiry, id) : [];
     const cutOff = nodes.filter((node) => explainPath([node], targets, inquiry) !== undefined);
     const path = explainPath(cutOff, targets, inquiry);

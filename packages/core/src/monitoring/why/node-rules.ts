@@ -3,6 +3,7 @@ import * as agentEvents from "../../cluster/agent/events.ts";
 import { diskFull, whyDiskIsFull } from "../../cluster/agent/full-disk.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import * as memberEvents from "../../cluster/member/events.ts";
+import { withReturnFirst } from "../../cluster/member/conditions.ts";
 import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
 import { members } from "../../cluster/member/state.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
@@ -115,12 +116,11 @@ export const silent: Rule<string> = (node, inquiry) => {
     const order = link(`power/${node}`, `it was ${power.event.action === "off" ? "switched off" : "reset"}`, power);
     return because(silence, change(inquiry, order, power, `aether node power ${node} on`));
   }
-  const text = `${silence.text}: its daemon, its host or its network has failed, and the log does not show which`;
-  const remedy = contact === "lost" ? recoveryRemedy(world, node) : undefined;
-  return fault(
-    { ...silence, text },
-    remedy ? `${remedy.when}: ${remedy.command}` : `check the host; then: aether node logs ${node}`,
-  );
+  const text = `${silence.text}: its daemon, its host or its network has failed, and the cluster cannot tell which`;
+  const recovery = contact === "lost" ? recoveryRemedy(world, node) : undefined;
+  if (recovery === undefined) return fault({ ...silence, text }, `check the host; then: aether node logs ${node}`);
+  const { next, alternatives } = withReturnFirst(world, node, recovery);
+  return fault({ ...silence, text }, [next, ...alternatives].map(({ when, command }) => `${when}: ${command}`).join("; "));
 };
 
 /** A failed part counts until a newer operation has taken the node. */

@@ -5,6 +5,7 @@ import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
+import { minuteText } from "../../kernel/text/day-text.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import {
   countLastRequests,
@@ -16,6 +17,7 @@ import {
   sumCounts,
   type CountedRequests,
 } from "../health/failed-requests.ts";
+import { roundMs } from "../telemetry/measures.ts";
 import { because, countsMs, isTenant, link, notBefore, reportedWithinMs, rootOf, stepMs, unknown, withNote } from "./chain.ts";
 import type { Explanation, Inquiry } from "./chain.ts";
 import { spanOfRelease } from "./definitions.ts";
@@ -108,6 +110,7 @@ export function explainRequests(
   const name = fullNameOf(inquiry.world, service);
   const effect = link(`app-service/${service}`, `${name} ${text}${isFresh ? "" : ", as of its last visitor"}`, {
     at,
+    isRough: true,
   });
   const evidence = [...listFailingNeeds(template, nodes, onset, inquiry), ...around.map(circumstantial)];
   const cause = findCause([effect.thing], afterStopOfNeed(onset, template, inquiry), evidence, inquiry);
@@ -116,7 +119,7 @@ export function explainRequests(
   const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
   if (cause === undefined) {
     const unexplained: Explanation = {
-      ...unknown(effect, suggestChecks(name, inquiry)),
+      ...unknown(effect, suggestChecks(name, at, inquiry)),
       gravity,
       note: describeOutside(template),
     };
@@ -128,18 +131,23 @@ export function explainRequests(
   return because(notBeforeRelease(notBefore(effect, cause), service, cause, inquiry), withOutsideRival(cause, template), gravity);
 }
 
-/** The status shows a tunnel's unanswered probes before its node reports it as broken. */
-function suggestChecks(name: string, inquiry: Inquiry): string {
-  const logs = `aether logs ${name}`;
-  return networkSettingsOf(inquiry.world) === undefined || isTenant(inquiry) ? logs : `aether network status; ${logs}`;
+/** The cause may be in the log of any service of the application. The status shows a tunnel's unanswered probes before its node reports them. */
+function suggestChecks(name: string, failingSince: number, inquiry: Inquiry): string {
+  const since = minuteText(failingSince - stepMs).replace(" UTC", "");
+  const logs = `aether logs ${name.replace(/\/[^/]*$/, "/")} --since '${since}'`;
+  return networkSettingsOf(inquiry.world) === undefined || isTenant(inquiry) ? logs : `${logs}; aether network status`;
 }
 
 /** Begins with the requests that have failed since the service has lacked this need. The series has them only some steps later. */
 export function withFailedRequests(service: string, need: Explanation, inquiry: Inquiry): Explanation | undefined {
   const { world } = inquiry;
-  const total = findFailuresSince(world, listRecent(service, inquiry), need.links[0]?.at ?? 0);
+  const counts = listRecent(service, inquiry);
+  const lackedAt = need.links[0]?.at ?? 0;
+  const total = findFailuresSince(world, counts, lackedAt);
   if (total === undefined) return undefined;
-  return because(link(`app-service/${service}`, `${fullNameOf(world, service)} ${describeCounts(total)}`), need);
+  const first = counts.findLast(({ since, traffic }) => traffic.errors > 0 && since >= lackedAt - roundMs);
+  const text = `${fullNameOf(world, service)} ${describeCounts(total)}`;
+  return because(link(`app-service/${service}`, text, { at: Math.max(lackedAt, first?.since ?? 0), isRough: true }), need);
 }
 
 const describeCounts = (totals: Totals): string => `has answered ${countLastRequests(totals)} with an error`;

@@ -108,7 +108,7 @@ const failingInstances: Rule<Subject> = ({ name, thing, sides }, inquiry) => {
   const all = [sides.stable, sides.candidate].flatMap((each) => each?.ready ?? []);
   const ready = countServing(new Set(all.map(({ id }) => id)).size, cause, inquiry);
   const answers503 = ready === 0 && sides.stable?.release.routes.some(isHttp) === true;
-  const state = answers503 ? "answers 503: no instance is ready" : describeShortage(ready, side.size);
+  const state = answers503 ? "answers 503: no instance is ready" : describeShortage(side.workload, ready, side.size, inquiry);
   return because(link(thing, `${name} ${state}`), cause, ready === 0 ? "down" : undefined);
 };
 

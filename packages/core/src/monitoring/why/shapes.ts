@@ -15,6 +15,8 @@ export const Link = named(
     /** Both are null where no entry of the log holds it. */
     at: NullOr(Count),
     index: NullOr(Count),
+    /** `at` comes from requests that are counted at intervals, so it may be off by some seconds. */
+    isRough: Schema.optionalKey(Schema.Literal(true)),
   }),
 );
 export type Link = typeof Link.Type;

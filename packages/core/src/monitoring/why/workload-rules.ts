@@ -7,6 +7,7 @@ import { isActive, placements, type Placement } from "../../workloads/placement/
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { isReady, type Workload } from "../../workloads/placement/instances.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { WorkloadRemoved, WorkloadRunEnded, WorkloadSlotsStopped, WorkloadStopped } from "../../workloads/workload/events.ts";
 import { isSlotStopped } from "../../workloads/workload/state.ts";
 import { nameOfWorkload } from "../../workloads/names/resolve.ts";
@@ -111,7 +112,7 @@ const failingInstances: Rule<Workload> = (workload, inquiry) => {
     return because(link(`workload/${id}`, `job ${name} ${row.outcome === "failed" ? "has failed" : "does not get on"}`), cause);
   const { ready, desired } = summariseWorkload(inquiry.world, workload, inquiry.now);
   const serving = countServing(ready, cause, inquiry);
-  const state = describeShortage(serving, desired);
+  const state = describeShortage(id, serving, desired, inquiry);
   return because(link(`workload/${id}`, `${name} ${state}`), cause, serving === 0 ? "down" : undefined);
 };
 
@@ -124,8 +125,8 @@ export function countServing(ready: number, { links: [first] }: Explanation, { w
   return ofInstance.some((each) => each.id !== crashing.id && isReady(world, each)) ? ready : 0;
 }
 
-export function describeShortage(ready: number, desired: number): string {
-  if (ready === 0) return "is down: no instance is ready";
+export function describeShortage(id: string, ready: number, desired: number, { world }: Inquiry): string {
+  if (ready === 0) return describeSilence(world, id) === undefined ? "is down: no instance is ready" : "may be down";
   return ready < desired
     ? `is degraded: ${ready} of ${desired} instances are ready`
     : "still runs its earlier instances, and cannot replace them";
@@ -161,7 +162,7 @@ const pausedSchedule: Rule<Workload> = ({ id, row }, inquiry) => {
   return because(pause, need ?? stopped, "partial");
 };
 
-/** Instances count as ready until their node is lost, but one on a silent node serves nobody. */
+/** Instances count as ready until their node is lost, but one on a silent node may serve nobody. */
 function listSilences({ id, row: { spec } }: Workload, inquiry: Inquiry): readonly Explanation[] {
   const owner = spec.service ?? id;
   const thing = `${spec.service === undefined ? "workload" : "app-service"}/${owner}`;

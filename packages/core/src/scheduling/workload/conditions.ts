@@ -10,6 +10,7 @@
  */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
+import { describeSilence } from "./silence.ts";
 import { isActive, isUnready, placements, type Placement } from "../../workloads/placement/state.ts";
 import { isSlotStopped, wantsInstances, workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
@@ -119,8 +120,9 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
   if (culprit === undefined) return "unknown";
   const instance = showInstance(world, culprit);
   const failure = `${nameIn(world, instance.name)} ${describeFailure(culprit, instance)}`;
+  const outage = describeSilence(world, name) === undefined ? "is down" : "may be down";
   return {
-    summary: `workload ${nameIn(world, name)} is ${isDown ? "down" : "degraded"}: ${failure}`,
+    summary: `workload ${nameIn(world, name)} ${isDown ? outage : "is degraded"}: ${failure}`,
     next: askWhy(world, name),
     ...(!isJob && gravity(isDown)),
   };

@@ -1,6 +1,6 @@
 /** The finding for data that a workload needs and cannot have. A volume with a second copy has `volume-waits` and `volume-degraded`. */
 import { agents } from "../../cluster/agent/state.ts";
-import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
+import { isDownOnPurpose, withReturnFirst } from "../../cluster/member/conditions.ts";
 import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
 import { nodeOrigin, type Condition, type Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
@@ -82,12 +82,10 @@ function describeStranded(world: World, id: string, node: string, user: Workload
   if (type === "daemon" || template.stay === true) return null;
   const hasReadyInstance = world.by(placements, "workload", user.id).some((each) => isReady(world, each));
   const name = nameOfVolume(world, id);
+  const ifDead = recoveryRemedy(world, node) ?? { when: "to see what is left", command: `aether volume show ${name}` };
   return {
     summary: `the only copy of volume ${name} is on the lost node ${node}, and ${fullNameOf(world, service)} needs it`,
-    next: recoveryRemedy(world, node) ?? {
-      when: "to see what is left",
-      command: `aether volume show ${name}`,
-    },
+    ...withReturnFirst(world, node, ifDead),
     origin: nodeOrigin(node),
     needsPerson: true,
     ...(isPreview(world, service) && { severity: "warning" }),

@@ -10,6 +10,7 @@ import { isResponding, promotionRefusal } from "../failover/volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts";
 import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
+import { withReturnFirst } from "../../cluster/member/conditions.ts";
 import { writesSince } from "../../cluster/member/recovery-remedy.ts";
 import { hasPromotableStandby } from "../standby/state.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
@@ -55,7 +56,7 @@ export const volumeWaits: Condition<VolumeRow> = {
       };
     return {
       summary: `volume ${name} waits for ${row.node}; its replica on ${target} lacks the newest writes`,
-      next: { when: "to go on without them", ...promote },
+      ...withReturnFirst(world, row.node, { when: "to go on without them", ...promote }),
       needsPerson: true,
     };
   },

@@ -201,7 +201,7 @@ describe("a database", () => {
     const { headline, reasons } = evaluateHealth(site.world, 1);
     expect(headline).toContain(`is on the lost node ${node}, and shop/db needs it`);
     expect(new Set(reasons.map(({ origin }) => origin))).toEqual(new Set([`node/${node}`]));
-    expect(site.stateOf("db")).toBe("down");
+    expect(site.stateOf("db")).toBe("unknown");
     expect(showVolume(site.world, volume, 0).findings).toMatchObject([{ rule: "volume-unavailable" }]);
     await site.contact(node, "reachable");
     await site.visit(2, client(0, 10));
@@ -217,7 +217,8 @@ describe("a database", () => {
     const receiver = { spec: { severity: "critical", only: ["volume-unavailable:*"] }, created: 0 } as unknown as ReceiverRow;
     const [alert] = groupsFor(site.world, receiver, false).flatMap(({ firing }) => firing.alerts);
     expect(alert?.summary).toContain("shop/db needs it");
-    expect(alert?.next.when).toContain("it costs the writes since 2026-01-02 03:04 UTC");
+    expect(alert?.next.command).toBe("aether cluster start");
+    expect(alert?.alternatives?.[0]?.when).toContain("it costs the writes since 2026-01-02 03:04 UTC");
   });
 
   it("whose node is drained raises only warnings, also for its clients", async () => {

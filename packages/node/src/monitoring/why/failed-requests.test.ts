@@ -213,7 +213,7 @@ describe("a command in an instance", () => {
     const { cause, coincidences, note, next } = await site.ask("shop");
     expect([cause, coincidences[0]?.text]).toEqual(["unknown", expect.stringContaining('"sh" was run in shop/web-r1.0')]);
     expect(note).toContain("no cause is known yet");
-    expect(next).toBe("aether network status; aether logs shop/web");
+    expect(next).toMatch(/^aether logs shop\/ --since '[\d-]+ \d\d:\d\d'; aether network status$/);
   });
 
   it("is only listed if nothing shows that the errors began with it", async () => {

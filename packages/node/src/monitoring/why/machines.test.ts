@@ -148,7 +148,7 @@ describe("an application whose node has just fallen silent", () => {
   it("leads from the service of the visitors on another node to the database", async () => {
     const { chain, others } = await askWithWebOn("a1");
     expect(textsOf(chain).slice(0, 2)).toEqual([
-      "shop/web is ready, but it lacks shop/db, which it uses",
+      "shop/web is ready, but it uses shop/db, whose state is unknown",
       "nothing is heard of shop/db on a2",
     ]);
     expect(textsOf(others)).toEqual(["nothing is heard of shop/cache on a2"]);

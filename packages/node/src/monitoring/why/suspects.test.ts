@@ -64,7 +64,7 @@ it("names failed requests that the series does not have yet, from the time at wh
   expect(await site.ask("web")).toMatchObject({ cause: "none" });
   site.countsOf = (service) => (service === "web" ? [{ since, traffic: { ...noTraffic, requests: 4, errors: 4 } }] : []);
   const [symptom] = (await site.ask("web")).chain;
-  expect(symptom).toMatchObject({ text: "shop/web answers 100 % of its requests with an error", at: since });
+  expect(symptom).toMatchObject({ text: "shop/web answers 100 % of its requests with an error", at: since, isRough: true });
 });
 
 it("tells a release that takes a change back from that change", async () => {
@@ -245,7 +245,7 @@ it("takes SERVICE.localhost for a host, and puts a dead database before one dead
   site.must("OpenEntrance", "a2", { settings: defaultSettings });
   await site.contact("a2", "lost");
   expect(await site.chain("web.localhost")).toMatch(
-    /^shop\/web is ready, but it lacks shop\/db, which it uses\n.*node a2 is lost/s,
+    /^shop\/web is ready, but it uses shop\/db, whose state is unknown\n.*node a2 is lost/s,
   );
 });
 

@@ -352,7 +352,7 @@ describe("an instance without a node", () => {
     const site = await running({}, { volumes });
     await site.contact("a1", "lost");
     for (const thing of ["web", "web.0", "web.0.data", "a1"])
-      expect(await site.chain(thing)).toMatch(/node a1 is lost: .*the log does not show which\n\(fault\)$/);
+      expect(await site.chain(thing)).toMatch(/node a1 is lost: .*the cluster cannot tell which\n\(fault\)$/);
   });
 
   it("is traced to a label that its node has lost", async () => {
