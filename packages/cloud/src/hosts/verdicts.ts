@@ -1,4 +1,5 @@
 /** Turns a host's facts into preflight checks. Pure. An unknown number is NaN, so `!(x >= limit)` is true for it and `x < limit` is not. */
+import { controllerRemedy } from "@aether/core/internal/kernel/controller-remedy";
 import { plainLines } from "@aether/system/internal/start-program";
 import { labelKeys } from "../contract/labels.ts";
 import { passed, refused, warned } from "../contract/preflight.ts";
@@ -105,11 +106,7 @@ function rsync({ hasRsync, hasPackageManager }: HostFacts, { getsPackages }: Exp
 /** The limits are below the sizes that the hint names, because the kernel reserves part of a machine's nominal memory. */
 function memory({ memoryKib, lacksMemoryController }: HostFacts): PreflightCheck {
   if (lacksMemoryController && memoryKib >= 400 * mib)
-    return warned(
-      "cgroups",
-      "no limit of memory can be enforced: the cgroup controller memory is off",
-      "add cgroup_enable=memory to the kernel's command line (on a Raspberry Pi: /boot/firmware/cmdline.txt), and reboot",
-    );
+    return warned("cgroups", "no limit of memory can be enforced: the cgroup controller memory is off", controllerRemedy);
   if (memoryKib >= 0.85 * gib) return passed("memory", sizeText(memoryKib));
   return (memoryKib >= 400 * mib ? warned : refused)(
     "memory",

@@ -1,4 +1,5 @@
 /** The checks of a host's settings. None of them keeps a node from bidding, so the worst that they find is a warning. */
+import { controllerRemedy } from "@aether/core/internal/kernel/controller-remedy";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import type { Finding } from "@aether/core/internal/maintenance/host-check/protocol";
 import { namesIn } from "@aether/system/internal/read-or-empty";
@@ -69,9 +70,8 @@ export function checkCgroups(dataDir: string): Finding {
   if (lackOfUnified() !== null)
     return { state: "warning", found: `${found}: cgroup v1`, remedy: bootWith("systemd.unified_cgroup_hierarchy=1") };
   const offered = ownHost.read("/sys/fs/cgroup/cgroup.controllers").split(/\s/);
-  const options = unenforced.filter((controller) => !offered.includes(controller)).map((name) => `cgroup_enable=${name}`);
-  if (options.length > 0)
-    return { state: "warning", found: `${found}: the controller is off`, remedy: bootWith(options.join(" ")) };
+  if (unenforced.some((controller) => !offered.includes(controller)))
+    return { state: "warning", found: `${found}: the controller is off`, remedy: controllerRemedy };
   return { state: "warning", found, remedy: "run the agent as root, or in a systemd unit with Delegate=yes" };
 }
 
