@@ -1,5 +1,6 @@
 /** Reads a command line, loads the one command that it names, and answers with its exit code. */
 import { InvalidCommand } from "@aether/core/internal/kernel/command";
+import { locatePages } from "./base/bundle/manual-pages.ts";
 import { namedValues, type CommandSpec, type Run } from "./base/terminal/command.ts";
 import { exit, Failure, refused } from "./base/terminal/failure.ts";
 import { machineFault } from "./base/terminal/machine-fault.ts";
@@ -16,7 +17,7 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     if (parsed.kind === "help") {
       const { commands, groups } = await import("./commands.ts");
       const { renderHelp } = await import("./base/terminal/help.ts");
-      shell.out(renderHelp(parsed.path, commands, groups));
+      shell.out(locatePages(renderHelp(parsed.path, commands, groups)));
       return exit.done;
     }
     ({ command } = parsed.call);
@@ -28,7 +29,7 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
   } catch (thrown) {
     const error = asFailure(thrown);
     if (error === null) throw thrown;
-    const hint = error.hint === "" ? "" : `${shell.paintErr("bold", "hint:")} ${typableHint(error.hint, command)}\n`;
+    const hint = error.hint === "" ? "" : `${shell.paintErr("bold", "hint:")} ${locatePages(typableHint(error.hint, command))}\n`;
     // On a terminal a line of progress may still stand there.
     shell.err(`${shell.errIsTerminal ? "\r\u001B[2K" : ""}${shell.paintErr("red", "error:")} ${error.message}\n${hint}`);
     return error.code;

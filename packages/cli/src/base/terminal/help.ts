@@ -89,6 +89,7 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
       "For every command",
       globalFlags.map((flag) => [titleOfFlag(flag), flag.about] as const),
     ),
+    path.length === 0 ? "The manual: docs/README.md\n" : "",
     `More: ${prefix} COMMAND --help\n`,
   ]
     .filter((part) => part !== "")

@@ -3,6 +3,7 @@ import { members as memberTable } from "@aether/core/internal/cluster/member/sta
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, buildReason, withStatus } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
+import { locatePages } from "../../base/bundle/manual-pages.ts";
 import { clientOf } from "../../base/context/api.ts";
 import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../../base/context/https-api.ts";
@@ -56,7 +57,7 @@ export const run: Run = async (call, shell) => {
 /** In an outage, routine notes would bury what matters. */
 export function chooseNotes({ reasons, notes = [] }: Pick<Verdict, "reasons" | "notes">): readonly string[] {
   const isOutage = reasons.some(({ severity, rule }) => severity === "critical" || outageRules.has(rule));
-  return isOutage && notes.length > 1 ? [] : notes;
+  return isOutage && notes.length > 1 ? [] : notes.map((note) => locatePages(note));
 }
 
 function chooseExit(call: Invocation, verdict: Verdict): number {

@@ -1,0 +1,20 @@
+import { mkdirSync, mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { locatePages } from "./manual-pages.ts";
+
+it.each([
+  ["npm", "lib/node_modules/@aether/cli", "lib/node_modules/@aether/cli/docs"],
+  ["Debian", "usr/lib/aether", "usr/share/doc/aether/docs"],
+])("names a page where the %s package has it", (_, root, manual) => {
+  using top = mkdtempDisposableSync(join(tmpdir(), "aether-manual-"));
+  mkdirSync(join(top.path, manual), { recursive: true });
+  expect(locatePages("see: docs/handbook/why.md, not my/docs/guides/a.md", join(top.path, root))).toBe(
+    `see: ${top.path}/${manual}/handbook/why.md, not my/docs/guides/a.md`,
+  );
+});
+
+it("leaves the name as it is in a checkout", () => {
+  expect(locatePages("see: docs/handbook/why.md")).toBe("see: docs/handbook/why.md");
+});
