@@ -1,5 +1,5 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
-import { explainNoNewest, findWhole } from "@aether/core/internal/storage/backup/newest";
+import { explainNoNewest, findNamedSet, findWhole } from "@aether/core/internal/storage/backup/newest";
 import type { ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
@@ -30,7 +30,7 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
 
   // A new cluster knows no backup until its nodes have read the repository.
   const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : await refreshUnfilled(target, sets);
-  const found = pickWhole(known) ?? known.backups.find(({ id }) => id === named);
+  const found = pickWhole(known) ?? (named === undefined ? undefined : findNamedSet(known.backups, named));
   if (found === undefined) {
     const last = known.backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
     if (named === undefined && until === Infinity && last !== undefined)

@@ -11,6 +11,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { findCause, readCatalog, requestJobs, timeName } from "../../storage/backup/api.ts";
 import { requireSnapshot } from "../../storage/backup/choose.ts";
 import type { Listing, Removal, Result, SubjectKind, Work } from "../../storage/backup/subject.ts";
+import { keptDataText } from "../../storage/backup/text.ts";
 import { bindVerbs } from "../../storage/backup/verbs.ts";
 import { formatWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
@@ -152,7 +153,10 @@ async function listSnapshots(target: Target): Promise<Listing> {
     volumeCount: volumes.length,
     holds: obstacle?.message ?? "consistent",
   }));
-  return { json: shown, rows };
+  const { undo } = await readSets(target);
+  if (undo === null) return { json: shown, rows };
+  const kept = keptDataText(target.name, undo);
+  return { json: shown, rows, below: kept, withoutRows: `${target.name} has no snapshots of its own, but ${kept}` };
 }
 
 async function planRemoval(target: Target, name: string): Promise<Removal> {

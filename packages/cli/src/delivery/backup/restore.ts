@@ -21,6 +21,7 @@ import { parseSelector, requireSnapshot } from "../../storage/backup/choose.ts";
 import { failingRequestsLine } from "../../storage/backup/plan.ts";
 import type { Restore, RestoreWork } from "../../storage/backup/subject.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
+import { adviseAfterFault } from "../../storage/backup/text.ts";
 import { chooseReplay, chooseSet } from "./choose.ts";
 import {
   countText,
@@ -139,7 +140,7 @@ async function explainFailure(target: Target, jobs: readonly JobShown[]): Promis
   const { name } = target;
   const cause = findCause(jobs);
   if ((await readSets(target)).restoring.length === 0)
-    return new Failure(exit.failed, `${name} is not restored, and no data was replaced: ${cause}`, "see: aether volume job list");
+    return new Failure(exit.failed, `${name} is not restored, and no data was replaced: ${cause}`, adviseAfterFault(cause ?? ""));
   return new Failure(
     exit.failed,
     `the restore of ${name} has failed, and its instances stay stopped: ${cause}`,

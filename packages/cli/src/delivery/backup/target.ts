@@ -23,7 +23,6 @@ export async function openTarget(session: ConnectedSession): Promise<Target> {
     noun: "app",
     name,
     confirmation: name,
-    statusCommand: "aether volume job list",
     application: service?.application ?? given,
     scope: service === undefined ? {} : { service: service.name },
   };

@@ -13,7 +13,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow, thinOut } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
-import { progressText } from "./text.ts";
+import { adviseAfterFault, progressText } from "./text.ts";
 import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 
@@ -147,17 +147,18 @@ export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Pro
 }
 
 export function requireSuccess(job: JobShown): JobShown {
-  const failure = findFailure(`job ${shownVolumeName(job)}`, [job], `aether volume show ${job.volumeName ?? job.volume}`);
+  const failure = findFailure(`job ${shownVolumeName(job)}`, [job]);
   if (failure !== undefined) throw failure;
   return job;
 }
 
 /** Undefined if all jobs have succeeded. `what` names them. */
-export function findFailure(what: string, jobs: readonly JobShown[], statusCommand: string): Failure | undefined {
+export function findFailure(what: string, jobs: readonly JobShown[]): Failure | undefined {
   if (jobs.every(({ state }) => state === "succeeded")) return undefined;
-  const hint = `see: ${statusCommand}`;
   const [only, ...others] = jobs;
-  if (jobs.every(({ state }) => state !== "failed")) return new Failure(exit.failed, `${what} was cancelled`, hint);
+  if (jobs.every(({ state }) => state !== "failed"))
+    return new Failure(exit.failed, `${what} was cancelled`, "to do it after all, run this again");
+  const hint = adviseAfterFault(findCause(jobs) ?? "");
   if (only === undefined || others.length > 0) return new Failure(exit.failed, `${what} failed: ${findCause(jobs)}`, hint);
   const { volume, volumeName = volume, node, outcome, backupId } = only;
   // A job that fails, as by its `after` hook, may still have made its backup or snapshot.

@@ -56,7 +56,7 @@ it.skipIf(pathOf("restic") === undefined || !canRunS3())(
     operator.env["AETHER_RECOVERY_PASSPHRASE"] = "five words that nobody guesses";
     const printed = await aether(`backup recovery-file ${at("recovery")}`, exit.failed);
     expect([printed, existsSync(at("recovery"))]).toEqual([
-      expect.stringMatching(/have failed: notes.0.data: .*restic cat failed/),
+      expect.stringMatching(/have failed: notes.0.data: .*the repository s3:\S+ cannot be used/),
       true,
     ]);
 

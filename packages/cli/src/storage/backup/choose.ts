@@ -31,6 +31,8 @@ export interface Series {
 /** A job names one backup, so that a later one cannot take the place of the one that was confirmed. */
 export interface BackupChoice extends Pick<Series, "volume" | "from"> {
   readonly backup: string;
+  /** The id that people see. */
+  readonly shownId: string;
   readonly what: string;
   /** Of a known backup of the volume itself. */
   readonly at?: number | undefined;

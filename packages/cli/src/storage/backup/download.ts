@@ -54,7 +54,7 @@ export async function downloadPaths(
   throw new Failure(
     exit.failed,
     `${printable(first.to)} lacks the files that only the guest can read`,
-    `to get them: aether workload restore ${nameFor(call, name)} --backup ${choice.backup} --as NAME`,
+    `to get them: aether workload restore ${nameFor(call, name)} --backup ${choice.shownId} --as NAME`,
   );
 }
 

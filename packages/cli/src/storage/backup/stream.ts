@@ -25,7 +25,7 @@ export function checkedPath(given: string): string {
 /** The bytes that the node sends. It throws at their end if the node has failed. `onLeftOut` gets a line for each file that an archive lacks. */
 export async function* readBackup(
   session: Session,
-  { volume, from, backup, disk }: Omit<BackupChoice, "what">,
+  { volume, from, backup, shownId, disk }: Omit<BackupChoice, "what">,
   request: Pick<BackupRequest, "action" | "path">,
   onLeftOut?: (lines: readonly string[]) => void,
 ): AsyncGenerator<Buffer> {
@@ -48,13 +48,13 @@ export async function* readBackup(
   const [code, message] = await ended;
   if (code === 0) return;
   if (code === leftOutCode && onLeftOut !== undefined) return onLeftOut(message.split("\n").map((line) => printable(line)));
-  if (disk !== undefined) throw guestFilesFailure(code, printable(message), nameFor(call, parentOf(from)), backup);
+  if (disk !== undefined) throw guestFilesFailure(code, printable(message), nameFor(call, parentOf(from)), shownId);
   const source = from === volume ? "" : ` --from-volume ${nameFor(call, from)}`;
   if (code === exit.notFound)
     throw new Failure(
       code,
       printable(message),
-      `see: aether volume backup show ${nameFor(call, volume)} --backup ${backup}${source}`,
+      `see: aether volume backup show ${nameFor(call, volume)} --backup ${shownId}${source}`,
     );
   throw new Failure(
     exit.failed,

@@ -13,8 +13,6 @@ export interface Subject extends ConnectedSession {
   readonly name: string;
   /** What a person types to agree to a restore. */
   readonly confirmation: string;
-  /** The command that says more about a job that has failed. */
-  readonly statusCommand: string;
 }
 
 export interface VolumeSubject extends Subject {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { newerForeignText } from "./text.ts";
+import { adviseAfterFault, keptDataText, newerForeignText } from "./text.ts";
 
 it("warns of another application's backup only if it would have been chosen", () => {
   const backups = [
@@ -9,4 +9,14 @@ it("warns of another application's backup only if it would have been chosen", ()
   expect(newerForeignText(backups, 10, Infinity)).toMatch(/the application store; .* --backup 0000000a/);
   expect(newerForeignText(backups, 10, 15)).toBe("");
   expect(newerForeignText(backups, 30, Infinity)).toBe("");
+});
+
+it("advises to check the repository only after a fault of it", () => {
+  expect(adviseAfterFault("the repository /backups cannot be used: permission denied")).toMatch(/^check the repository/);
+  expect(adviseAfterFault("the store of /backups does not answer (connection refused)")).toMatch(/^check the repository/);
+  expect(adviseAfterFault("the before hook exited with code 3")).toBe("remove that cause, then try again");
+});
+
+it("tells of the data that a restore has kept", () => {
+  expect(keptDataText("notes", { id: "0000000a", at: 0, volumes: ["web.0.data"] })).toMatch(/1 volume .* notes --undo$/);
 });

@@ -1,10 +1,13 @@
 /** Backups and jobs in words. */
+import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
+import { isRepositoryFault } from "@aether/core/internal/storage/job/waits";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { consistencyText } from "@aether/core/internal/storage/backup/consistency-text";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { Backup, Snapshot } from "@aether/core/internal/storage/job/shapes";
 import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
+import { counted } from "../../base/terminal/counted.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
@@ -109,3 +112,12 @@ export function removalText(catalog: CatalogShown | undefined): string {
   const snapshots = length === 0 ? "" : `, with its ${length === 1 ? "snapshot" : `${length} snapshots`}`;
   return `${snapshots} (${last === undefined ? "no backup of it is known" : `its backups stay, the newest of ${momentText(last.at)}`})`;
 }
+
+/** The fault itself has been printed, so no command that shows it again would help. */
+export const adviseAfterFault = (fault: string): string =>
+  isRepositoryFault(fault)
+    ? "check the repository: its address, its permissions and its free space; then try again"
+    : "remove that cause, then try again";
+
+export const keptDataText = (name: string, { at, volumes }: NonNullable<SetsShown["undo"]>): string =>
+  `the restore of ${momentText(at)} has kept the former data of ${counted(volumes.length, "volume")} for: aether app restore ${name} --undo`;

@@ -43,7 +43,7 @@ async function createSnapshot<S extends Subject>(kind: SubjectKind<S>, subject: 
 
 async function listSnapshots<S extends Subject>(kind: SubjectKind<S>, subject: S): Promise<void> {
   const listing = await kind.listSnapshots(subject);
-  printListing(subject, listing, "NAME", `${listing.owner ?? subject.name} has no snapshots`);
+  printListing(subject, listing, "NAME", listing.withoutRows ?? `${listing.owner ?? subject.name} has no snapshots`);
 }
 
 /** `aether volume remove` names the snapshot by a flag. */

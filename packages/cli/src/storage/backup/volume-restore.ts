@@ -160,6 +160,7 @@ export async function chooseBackup(subject: VolumeSubject): Promise<BackupChoice
       volume,
       from,
       backup: known?.id ?? selector.named,
+      shownId: known === undefined ? selector.named : shownBackupId(known),
       what: `${whose}backup ${known === undefined ? selector.named : backupText(known)}`,
       at: isOwn ? own?.at : undefined,
     };
@@ -170,7 +171,7 @@ export async function chooseBackup(subject: VolumeSubject): Promise<BackupChoice
   if (backup === undefined) {
     const { others = [] } = listed ?? {};
     const hint =
-      others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: ${subject.statusCommand}`;
+      others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: aether volume show ${name}`;
     throw noBackup(`backup of ${fromName}`, selector, foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`);
   }
   shell.err(newerForeignText(foreign, backup.at, selector.until));
@@ -178,5 +179,12 @@ export async function chooseBackup(subject: VolumeSubject): Promise<BackupChoice
     shell.err(
       `warning: backup ${shownBackupId(backup)} does not say whose it is; any volume that had the id ${from} may have made it\n`,
     );
-  return { volume, from, backup: backup.id, what: `${whose}backup ${backupText(backup)}`, at: isOwn ? backup.at : undefined };
+  return {
+    volume,
+    from,
+    backup: backup.id,
+    shownId: shownBackupId(backup),
+    what: `${whose}backup ${backupText(backup)}`,
+    at: isOwn ? backup.at : undefined,
+  };
 }

@@ -35,7 +35,7 @@ export const runVerb = bindVerbs(volumeKind);
 function open(session: ConnectedSession): VolumeSubject {
   const id = checkedVolume(session.call.arg("volume"));
   const name = nameFor(session.call, id);
-  return { ...session, noun: "volume", id, name, confirmation: name, statusCommand: `aether volume show ${name}` };
+  return { ...session, noun: "volume", id, name, confirmation: name };
 }
 
 async function request({ api, id }: VolumeSubject, task: JobTask, describe: (job: JobShown) => string): Promise<Work> {

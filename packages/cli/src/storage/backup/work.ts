@@ -9,7 +9,7 @@ import type { Subject, Work } from "./subject.ts";
 
 /** Gives the jobs once all have succeeded, and undefined with `--detach`. `what` is a noun, such as "backup". */
 export async function carryOut(subject: Subject, what: string, work: Work): Promise<readonly JobShown[] | undefined> {
-  const { api, call, shell, name, statusCommand } = subject;
+  const { api, call, shell, name } = subject;
   const title = `the ${what} of ${name}`;
   const [first, ...others] = work.jobs;
   if (call.switched("detach") && first !== undefined) {
@@ -20,7 +20,7 @@ export async function carryOut(subject: Subject, what: string, work: Work): Prom
   }
 
   const jobs = await followSets(subject, work.jobs);
-  const failure = findFailure(title, jobs, statusCommand);
+  const failure = findFailure(title, jobs);
   if (failure !== undefined) throw (await work.explain?.(jobs, failure)) ?? failure;
   const pausedMs = Math.max(0, ...jobs.map(({ outcome }) => outcome.pausedMs ?? 0));
   if (pausedMs > 0) shell.err(`the writers were frozen for ${humanDuration(pausedMs)}\n`);

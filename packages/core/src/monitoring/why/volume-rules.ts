@@ -136,6 +136,13 @@ export const lackingCopy: Rule<Volume> = (volume, inquiry) => {
   return fault(link(`volume/${id}`, `volume ${name} is not copied: ${row.fault}`, volume), `aether volume show ${name}`);
 };
 
+/** The text has the whole cause, so the next step is to try again. */
+const retryCommands: Readonly<Record<string, string>> = {
+  backup: "aether volume backup create",
+  verify: "aether volume backup verify",
+  snapshot: "aether volume snapshot create",
+};
+
 /** The newest job of some kind, such as a backup, has failed. */
 export const failedJob: Rule<Volume> = ({ id }, inquiry) => {
   const ended = inquiry.world
@@ -147,7 +154,8 @@ export const failedJob: Rule<Volume> = ({ id }, inquiry) => {
   if (failed === undefined) return undefined;
   const name = volumeName(inquiry, id);
   const text = `the last ${failed.row.task.kind} of volume ${name} has failed: ${failed.row.outcome.fault}`;
-  return { ...fault(link(`volume-job/${failed.id}`, text, failed), `aether volume job list ${name}`), gravity: "mild" };
+  const retry = retryCommands[failed.row.task.kind];
+  return { ...fault(link(`volume-job/${failed.id}`, text, failed), retry && `${retry} ${name}`), gravity: "mild" };
 };
 
 /** A job waits for its store, or for a lock in its repository. */
@@ -158,7 +166,7 @@ export const blockedJob: Rule<Volume> = ({ id }, inquiry) => {
     const step = report?.progress.step ?? "";
     if (!isStoreStep(step) && parseLockHost(step) === undefined) continue;
     const text = `the ${task.kind} of volume ${name} in ${order?.policy.repository?.location} is ${step}`;
-    return { ...fault(link(`volume-job/${job.id}`, text, job), `aether volume job list ${name}`), gravity: "mild" };
+    return { ...fault(link(`volume-job/${job.id}`, text, job)), gravity: "mild" };
   }
   return undefined;
 };

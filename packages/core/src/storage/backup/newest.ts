@@ -28,10 +28,14 @@ export function findNewestSet<Shown extends Pick<SetShown, "volumes" | "replaced
   return newest?.replaced === undefined ? newest : undefined;
 }
 
+/** Its own id names a set, and so does the repository's id of any of its parts. */
+export const findNamedSet = (sets: readonly SetShown[], named: string): SetShown | undefined =>
+  sets.find(({ id }) => id === named) ?? sets.find(({ volumes }) => volumes.some(({ backup }) => named.startsWith(backup)));
+
 /** The set that an id or a time means. Another application's data is taken only if a person names its backup. */
 export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
   const whole = backups.filter(({ missing }) => missing.length === 0);
-  if (named !== undefined) return whole.find(({ id }) => id === named);
+  if (named !== undefined) return findNamedSet(whole, named);
   const own = whole.filter(({ madeFor }) => madeFor === undefined);
   return until === Infinity ? findNewestSet(own) : own.findLast(({ at }) => at <= until);
 }

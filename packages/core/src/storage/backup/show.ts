@@ -16,6 +16,7 @@ import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { momentOf, shownBackupId } from "./newest.ts";
+import { explainStoreStep, isStoreStep } from "../job/waits.ts";
 import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
@@ -48,7 +49,7 @@ export function showJob(world: World, job: VolumeJob): JobShown {
 
 function findBackupId(world: World, { row: { volume, task, set, outcome } }: VolumeJob): string | undefined {
   if (outcome.backup !== undefined) return shownBackupId({ id: outcome.backup.id, ...(set && { set }) });
-  const named = "backup" in task ? task.backup : undefined;
+  const named = outcome.drill?.backup ?? ("backup" in task ? task.backup : undefined);
   if (named === undefined) return undefined;
   const known = catalogOf(world, "from" in task ? task.from : volume).backups.find(({ id }) => named.startsWith(id));
   return known === undefined ? named : shownBackupId(known);
@@ -56,6 +57,9 @@ function findBackupId(world: World, { row: { volume, task, set, outcome } }: Vol
 
 function showWait(world: World, job: VolumeJob): Pick<JobShown, "waiting" | "unplaced"> {
   if (!isOpen(job.row)) return { waiting: null };
+  const step = job.row.report?.progress.step ?? "";
+  const location = job.row.order?.policy.repository?.location;
+  if (isStoreStep(step) && location !== undefined && !job.row.cancelling) return { waiting: explainStoreStep(step, location) };
   const waiting = explainWait(world, job);
   // Only an auction without a winner leaves a delay.
   const { delay } = job.row;

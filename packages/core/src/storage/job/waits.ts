@@ -21,6 +21,12 @@ export const formatStoreStep = (reason: string): string =>
 
 export const isStoreStep = (step: string): boolean => step.startsWith(storeStep);
 
+/** Such a step in full, for people. */
+export function explainStoreStep(step: string, location: string): string {
+  const reason = step.slice(`${storeStep}: `.length);
+  return reason === "" ? `the repository ${location} does not answer` : formatRepositoryFault(location, reason);
+}
+
 export const isWaitingStep = (step: string): boolean =>
   step === slotStep || isStoreStep(step) || parseLockHost(step) !== undefined;
 
@@ -29,3 +35,10 @@ export const formatStoreFault = (location: string, reason: string): string =>
 
 /** The location in such a fault. It is also in that of a job which has failed because another job of its set has met it. */
 export const parseSilentStore = (fault: string): string | undefined => /\bthe store of (.+?) does not answer \(/.exec(fault)?.[1];
+
+/** The store answers, but with an error. A location holds no secret. */
+export const formatRepositoryFault = (location: string, reason: string): string =>
+  `the repository ${location} cannot be used: ${reason}`;
+
+export const isRepositoryFault = (fault: string): boolean =>
+  /\bthe repository .+? cannot be used: /.test(fault) || parseSilentStore(fault) !== undefined;

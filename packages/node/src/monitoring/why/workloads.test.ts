@@ -1,4 +1,6 @@
 /** `aether why` for workloads, instances and nodes, over the real scheduler. */
+import { showJob } from "@aether/core/internal/storage/backup/show";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { AgentLabelled } from "@aether/core/internal/cluster/agent/events";
 import { RestoreApplied, RestorePartStaged } from "@aether/core/internal/cluster/restoration/events";
 import type { RecordedEntry } from "@aether/core/internal/kernel/event";
@@ -208,6 +210,8 @@ it("a volume whose backup waits for its store names that store", async () => {
   const job = await ask(site, { kind: "backup" }, "web.0.data");
   await report(site, job, { progress: { step: formatStoreStep("connection refused") } });
   expect(await site.chain("web.0.data")).toContain("in /backups is waiting for the store: connection refused");
+  const { waiting } = showJob(site.world, site.world.get(volumeJobs, job)!);
+  expect(waiting).toBe("the repository /backups cannot be used: connection refused");
 });
 
 describe("a secret", () => {

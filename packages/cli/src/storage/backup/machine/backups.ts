@@ -1,4 +1,5 @@
 /** A machine's backups: making, listing and drilling them. */
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { splitEnding } from "@aether/core/internal/workloads/names/words";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
@@ -23,9 +24,9 @@ export async function backUp(machine: Machine): Promise<Work> {
     shell.err("note: the root disk is no volume, so the backup has only its image\n");
   if (vm?.tpmKey !== undefined)
     shell.err(`note: no backup has the secrets that you set, and the TPM opens only with ${printable(vm.tpmKey)}\n`);
-  return oneJob(answer.job, ({ outcome: { backup, capture, readBytes = 0 } }) => {
+  return oneJob(answer.job, ({ outcome: { backup, capture, readBytes = 0 }, backupId = backup?.id }) => {
     const sizes = `${bytesText(backup?.bytes ?? 0)}, ${bytesText(readBytes)} read, ${bytesText(backup?.addedBytes ?? 0)} new`;
-    return `backup ${backup?.id} of ${name}: ${sizes} (${capture && captureText(capture)})`;
+    return `backup ${backupId} of ${name}: ${sizes} (${capture && captureText(capture)})`;
   });
 }
 
@@ -46,7 +47,7 @@ export function listBackups(machine: Machine): Promise<Listing> {
     notes.push(...problems.map((problem) => `warning: ${machine.name}: ${problem}`));
     return {
       json: { instance: machine.name, backups, others, nextBackupAt, lastDrill, nextDrillAt },
-      rows: backups.map((backup) => ({ ...backup, holds: holdsText(backup) })),
+      rows: backups.map((backup) => ({ ...backup, id: shownBackupId(backup), holds: holdsText(backup) })),
       mayBeStale: !isRead,
       notes: notes.map((line) => `${line}\n`).join(""),
     };
@@ -67,14 +68,13 @@ export async function drill(machine: Machine): Promise<Work> {
     return new Failure(
       exit.failed,
       drillText(job),
-      `to look at it: aether workload restore ${machine.fullName}${splitEnding(instance).ending} --backup ${tried} --as NAME`,
+      `to look at it: aether workload restore ${machine.fullName}${splitEnding(instance).ending} --backup ${job.backupId ?? tried} --as NAME`,
     );
   };
   return { ...oneJob(answer.job, drillText), explain };
 }
 
-function drillText({ state, node, outcome: { drill: tried, fault = "" } }: JobShown): string {
-  if (state !== "succeeded")
-    return `the drill${tried === undefined ? "" : ` of backup ${tried.backup}`} failed: ${printable(fault)}`;
-  return `backup ${tried?.backup} passed its drill on ${node}, ${Math.ceil((tried?.bootMs ?? 0) / 1_000)} s after the guest's start`;
+function drillText({ state, node, outcome: { drill: tried, fault = "" }, backupId = tried?.backup }: JobShown): string {
+  if (state !== "succeeded") return `the drill${tried === undefined ? "" : ` of backup ${backupId}`} failed: ${printable(fault)}`;
+  return `backup ${backupId} passed its drill on ${node}, ${Math.ceil((tried?.bootMs ?? 0) / 1_000)} s after the guest's start`;
 }

@@ -34,7 +34,7 @@ export const readContents = (session: ConnectedSession, choice: BackupChoice): P
       const why = printable(errorText(error).replaceAll(/\s+/g, " ").slice(0, 300));
       throw new Failure(
         exit.failed,
-        `backup ${choice.backup} cannot be read: ${why}`,
+        `backup ${choice.shownId} cannot be read: ${why}`,
         "use the release that has made it, or another backup",
       );
     }

@@ -26,7 +26,6 @@ export function openMachine(session: ConnectedSession, word = session.call.arg("
     noun: "workload",
     name: `${workload}${slot ?? ".0"}`,
     confirmation: workload,
-    statusCommand: `aether workload show ${fullName}`,
     workload,
     isSlotGiven: slot !== undefined,
   };

@@ -86,7 +86,8 @@ export async function planUndo(machine: Machine): Promise<Restore> {
   const volumes = await listDisks(machine);
   const undos = await Promise.all(volumes.map(async (volume) => ({ volume, ...(await requireUndo(machine, volume)) })));
   const [first] = undos;
-  if (first === undefined) throw new Failure(exit.rejected, `${workload} has no volumes`, `see: ${machine.statusCommand}`);
+  if (first === undefined)
+    throw new Failure(exit.rejected, `${workload} has no volumes`, `see: aether workload show ${machine.fullName}`);
   // Only the data that one restore has replaced is of one moment.
   const other = undos.find(({ id }) => id !== first.id);
   if (other !== undefined)

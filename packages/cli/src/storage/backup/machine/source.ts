@@ -1,4 +1,5 @@
 /** Finds a machine's backups: by its own workload, or by the repository that the flags name. */
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { randomBytes } from "node:crypto";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
@@ -88,8 +89,16 @@ export async function chooseBackup(machine: Machine, source: Source): Promise<Ba
   const { volume, from, owner, listCommand } = source;
   const selector = parseSelector(machine);
   const { backup, listed: { backups = [], others = [] } = {} } = await findBackup(machine, source, selector);
-  if (backup !== undefined)
-    return { volume, from, backup: backup.id, what: `backup ${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})` };
+  if (backup !== undefined) {
+    const shownId = shownBackupId(backup);
+    return {
+      volume,
+      from,
+      backup: backup.id,
+      shownId,
+      what: `backup ${shownId} of ${momentText(backup.at)} (${holdsText(backup)})`,
+    };
+  }
   if (backups.length > 0) throw noBackup(`backup of ${owner}`, selector, `see: ${listCommand}`);
   const ofVolumes =
     `under [volume_backup] its repository is ADDRESS/workload.${machine.workload}; ` +

@@ -5,7 +5,7 @@
 import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { excludedMax } from "@aether/core/internal/storage/job/limits";
 import { literalPattern } from "../capture/tree.ts";
-import type { Stored } from "./restic-output.ts";
+import { shownIdOf, type Stored } from "./restic-output.ts";
 
 type Tagged = Pick<Stored, "id" | "tags">;
 
@@ -34,7 +34,7 @@ export class LeftOut extends Unreadable {}
 
 export function notInBackup(backup: Tagged, path: string): NotInBackup {
   const folder = excludedIn(backup).find((each) => each === path || isBelow(path, each));
-  const id = backup.id.slice(0, 8);
+  const id = shownIdOf(backup);
   if (folder !== undefined) return new NotInBackup(`backup ${id} has left ${formatBackupPath(folder)} out`);
   return new NotInBackup(`backup ${id} has no ${formatBackupPath(path)}`);
 }

@@ -485,7 +485,10 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     node.policy = { ...node.policy, repository: { location: `s3:http://127.0.0.1:${server.port}/bucket/db`, ...keys } };
     Object.assign(node.secrets, { id: "planted-id", key: "planted-wrong" });
     const { fault } = await node.backup({ mayInit: true });
-    expect([fault, fault?.includes("planted")]).toEqual([expect.stringContaining("restic cat failed"), false]);
+    expect([fault, fault?.includes("planted")]).toEqual([
+      expect.stringMatching(/^the repository s3:\S+ cannot be used: /),
+      false,
+    ]);
     node.secrets["key"] = "planted-key";
     await node.expectRoundTrip({ mayInit: true });
   });

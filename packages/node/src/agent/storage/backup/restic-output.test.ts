@@ -2,7 +2,7 @@ import { Backup } from "@aether/core/internal/storage/job/shapes";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { consistencyOf, faultIn, isMissing, setLabelOf, setTags, sizeOf, storedIn } from "./restic-output.ts";
+import { consistencyOf, explainFailure, faultIn, isMissing, setLabelOf, setTags, sizeOf, storedIn } from "./restic-output.ts";
 
 const id = "b359aec7".repeat(8);
 
@@ -44,7 +44,7 @@ it("whatever a repository holds, what is listed fits a receipt", async () => {
 
 it("a fault is one short line without secrets, and names a full disk", () => {
   expect(faultIn(`${"x".repeat(9_000)}\nFatal: key s3cret\u001B[2J is bad\n`, ["s3cret"])).toMatch(
-    /^x{1,350}; Fatal: key \[secret\] \[2J is bad$/,
+    /^x{1,350}; key \[secret\] \[2J is bad$/,
   );
   expect(faultIn("ignoring error for /a: write /a: no space left on device\nFatal: There were 1 errors\n", [])).toMatch(
     /^a disk is full/,
@@ -60,5 +60,23 @@ it("a repository that refuses is not missing", () => {
 
 it("an error in JSON is told in its words, without a secret that JSON has escaped", () => {
   const line = JSON.stringify({ message_type: "exit_error", code: 1, message: 'Fatal: the server refuses top"secret' });
-  expect(faultIn(line, ['top"secret'])).toBe("Fatal: the server refuses [secret]");
+  expect(faultIn(line, ['top"secret'])).toBe("the server refuses [secret]");
+});
+
+it.each([
+  ["sftp:guest@delta:backups", "cat", "Load(<key/f1a0b5561a>, 0, 0)", "permission denied", "Fatal: permission denied"],
+  ["/backups", "backup", "Save(<data/f1a0b5561a>)", "input/output error", "Fatal: input/output error"],
+  ["s3:https://s3.test/b", "prune", "List(index)", "Access Denied.", "List(index) failed: Access Denied."],
+])("a fault of %s names it, and gives the cause once", (location, verb, request, cause, last) => {
+  const retry = `${request} returned error, retrying after 15.394871241s: ${cause}\n`;
+  expect(explainFailure({ verb, location, code: 1 }, `${retry}${retry}${last}\n`, [])).toBe(
+    `the repository ${location} cannot be used: ${cause}`,
+  );
+});
+
+it("a fault of the node is not put down to the repository", () => {
+  const errors = "ignoring error for /a: write /a: no space left on device\nFatal: There were 1 errors\n";
+  expect(explainFailure({ verb: "restore", location: "/backups", code: 1 }, errors, [])).toMatch(
+    /^restic restore failed: a disk/,
+  );
 });

@@ -1,8 +1,9 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { labelVolumesMax } from "@aether/core/internal/storage/job/limits";
-import { lockLifeMs } from "@aether/core/internal/storage/job/waits";
+import { formatRepositoryFault, formatStoreFault, lockLifeMs } from "@aether/core/internal/storage/job/waits";
 import type { Consistency, SetLabel } from "@aether/core/internal/storage/job/shapes";
 import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { hideSecrets } from "@aether/core/internal/kernel/text/hide-secrets";
@@ -100,10 +101,10 @@ export function setTags(set: SetLabel | undefined, fullName?: string, allNodeVol
 }
 
 /** The digests of the volumes of nodes that the backup's set had a job for. A label has room for only the first few. */
-export const nodeVolumesOf = ({ tags }: Stored): readonly string[] | undefined =>
+export const nodeVolumesOf = ({ tags }: Pick<Stored, "tags">): readonly string[] | undefined =>
   tags.get("set-node-volumes")?.match(/[0-9a-f]{8}/g) ?? undefined;
 
-export function setLabelOf(stored: Stored): { readonly set?: SetLabel } {
+export function setLabelOf(stored: Pick<Stored, "tags">): { readonly set?: SetLabel } {
   const { tags } = stored;
   const id = tags.get("set") ?? "";
   if (!/^[0-9a-f]{8}$/.test(id)) return {};
@@ -118,6 +119,9 @@ export function setLabelOf(stored: Stored): { readonly set?: SetLabel } {
   const application = tags.get("set-application") ?? "";
   return { set: /^[a-z0-9-]{1,64}$/.test(application) ? { ...set, application } : set };
 }
+
+export const shownIdOf = (stored: Pick<Stored, "id" | "tags">): string =>
+  shownBackupId({ id: stored.id.slice(0, 8), ...setLabelOf(stored) });
 
 /**
  * Reads from an error line of `backup --json` why the backup lacks a file. Null for other lines, and for errors of the scan that only counts
@@ -158,8 +162,7 @@ export const isHopeless = (line: string): boolean =>
 export const hasFailedToLock = (errors: string): boolean => /^Save\(<lock\//m.test(errors) && !isLocked(errors);
 
 /** The last words of restic before 0.17, which gives up by itself, and those of ssh. */
-export const isUnreachable = (errors: string): boolean =>
-  /^Fatal: .*dial tcp|^ssh: (?:connect to host|Could not resolve)/m.test(errors);
+const isUnreachable = (errors: string): boolean => /^Fatal: .*dial tcp|^ssh: (?:connect to host|Could not resolve)/m.test(errors);
 
 /** Why restic has last retried a request, or "". A request that it has cancelled itself explains nothing. */
 export function retryReasonIn(errors: string, secrets: readonly string[]): string {
@@ -190,6 +193,27 @@ const wrongPasswordRemedy =
   "check the secret that `password` names. If it was changed, put its former value back. " +
   "A repository that [backup] names can also get the new one with `restic key add`";
 
+/** These commands touch nothing but a few small files of the repository. */
+export const openingVerbs: readonly string[] = ["cat", "init", "key", "list", "snapshots", "unlock"];
+
+/** How restic begins the line about a failed request to its store, such as "Load(<key/f1a0b5561a>, 0, 0) failed: ". */
+const failedRequest = /^(?:Load|Save|Stat|List|Remove)\(.*?\) (?:returned error, retrying after \S+|failed): /m;
+
+export function explainFailure(
+  { verb, location, code }: { readonly verb: string; readonly location: string; readonly code: number | null },
+  errors: string,
+  secrets: readonly string[],
+): string {
+  const fault = faultIn(errors, secrets) || `restic ended with ${code ?? "a signal"}`;
+  if (isUnreachable(errors)) return formatStoreFault(location, fault.slice(-200));
+  // A request that has failed earlier may have succeeded since, and one that restic has cancelled explains nothing.
+  const lastLines = errors.trimEnd().split("\n").slice(-3);
+  const hasStoreFailed = lastLines.some((line) => failedRequest.test(line) && !line.includes("context canceled"));
+  const isOfRepository =
+    hasStoreFailed || openingVerbs.includes(verb) || refusesPassword(errors) || errors.split("\n").some(isHopeless);
+  return isOfRepository ? formatRepositoryFault(location, fault) : `restic ${verb} failed: ${fault}`;
+}
+
 /** Cause and remedy, from the end of restic's standard error. */
 export function faultIn(errors: string, secrets: readonly string[]): string {
   if (refusesPassword(errors)) return `${wrongPasswordFault}; ${wrongPasswordRemedy}`;
@@ -198,7 +222,9 @@ export function faultIn(errors: string, secrets: readonly string[]): string {
   const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));
   const fatal = lines.findLastIndex((line) => line.startsWith("Fatal: "));
   const last = fatal < 0 ? lines.slice(-2) : lines.slice(Math.max(0, fatal - 1), fatal + 1);
-  const words = asOneLine(known ? known.line : last.join("; ")).slice(-350);
+  const causes = (known ? [known.line] : last).map((line) => line.replace(failedRequest, "").replace(/^Fatal: /, ""));
+  const distinct = [...new Set(causes)].filter((cause) => !causes.some((other) => other !== cause && other.includes(cause)));
+  const words = asOneLine(distinct.join("; ")).slice(-350);
   return known ? `${known.remedy} (${words})` : words;
 }
 

@@ -19,12 +19,11 @@ import { writeSparse } from "./holes.ts";
 import { openFiles, type RepositoryFiles } from "./repositories/files.ts";
 import {
   countIn,
-  faultIn,
+  explainFailure,
   hasFailedToLock,
   isHopeless,
   isLocked,
   isMissing,
-  isUnreachable,
   lockHolderIn,
   parseMessage,
   storedIn,
@@ -387,8 +386,7 @@ export class Restic {
       const silence = `no progress for ${Math.round(silentMs / 1_000)} s`;
       return formatStoreFault(location, reason === "" ? silence : `${silence}: ${reason}`);
     }
-    const fault = faultIn(errors, this.#secrets) || `it ended with ${code ?? "a signal"}`;
-    return isUnreachable(errors) ? formatStoreFault(location, fault.slice(-200)) : `restic ${verb} failed: ${fault}`;
+    return explainFailure({ verb, location, code }, errors, this.#secrets);
   }
 
   /** ssh logs to a file, because restic may end before it has passed on why ssh has failed. */

@@ -17,6 +17,7 @@ import type { Restic } from "./restic.ts";
 import { findBackup, keepExcluded, noteOriginOf } from "./restore.ts";
 import { findFiles, readFile, restoreFiles, type Source, type StoredFile } from "./stored-files.ts";
 import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
+import { shownIdOf } from "./restic-output.ts";
 
 /** `endings`: those of a database's journals, which are restored or removed with it. */
 interface Item {
@@ -68,7 +69,7 @@ async function findItems(job: Job, restic: Restic, source: Source, written: read
     const entry = entries.get(path);
     if (entry === undefined) {
       const { message } = notInBackup(source, path);
-      throw new Error(`${message}; see: aether volume backup show ${nameIn(job.order)} --backup ${source.id.slice(0, 8)}`);
+      throw new Error(`${message}; see: aether volume backup show ${nameIn(job.order)} --backup ${shownIdOf(source)}`);
     }
     const endings = entry.type === "file" ? listJournalEndings(path, await readHeader(restic, entry)) : [];
     items.push({ path, endings });

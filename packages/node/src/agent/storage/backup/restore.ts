@@ -20,6 +20,7 @@ import type { Restic } from "./restic.ts";
 import { findFiles, restoreFiles, type Source } from "./stored-files.ts";
 import { mendLinks } from "./mend-links.ts";
 import { restoreAcls } from "./top-acls.ts";
+import { shownIdOf } from "./restic-output.ts";
 import { partsOf } from "./two-parts.ts";
 import { noteOriginal } from "../volumes/originals.ts";
 import { isId } from "../../workloads/tasks/view.ts";
@@ -120,14 +121,16 @@ export async function keepExcluded(job: Job, folders: readonly string[], stage: 
 export async function findBackup(job: Job, from: string, backup: string): Promise<Source> {
   job.reportProgress({ step: "reading the repository" });
   const all = await job.repositories.listPresent();
-  const [stored, other] = claimBackups(job.order, all, from).filter((each) => partsOf(each).some((id) => id.startsWith(backup)));
+  const [stored, other] = claimBackups(job.order, all, from).filter(
+    (each) => shownIdOf(each) === backup || partsOf(each).some((id) => id.startsWith(backup)),
+  );
   if (stored !== undefined && other === undefined) {
     job.repositories.select(stored);
     return stored;
   }
   const count = stored === undefined ? "no" : "more than one";
   throw new Error(
-    `the repository has ${count} backup ${backup} of ${nameIn(job.order, from)}; see: aether volume backup list ${nameIn(job.order)} --refresh`,
+    `the repository has ${count} backup of ${nameIn(job.order, from)} with that id; see: aether volume backup list ${nameIn(job.order)} --refresh`,
   );
 }
 

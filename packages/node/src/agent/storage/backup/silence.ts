@@ -3,6 +3,7 @@
  * on it retries any other failure for 15 minutes. Most of its commands print no progress, so the kernel's counters of the process are read.
  */
 import { textIn } from "@aether/system/internal/read-or-empty";
+import { openingVerbs } from "./restic-output.ts";
 
 /** How long restic may be without progress. Tests lower these. */
 export const silenceLimits = {
@@ -74,7 +75,7 @@ export function watchSilence(watched: Watched): () => void {
 }
 
 function limitOf(verb: string): number {
-  if (["cat", "init", "key", "list", "snapshots", "unlock"].includes(verb)) return silenceLimits.openingMs;
+  if (openingVerbs.includes(verb)) return silenceLimits.openingMs;
   return verb === "prune" ? silenceLimits.pruningMs : silenceLimits.workingMs;
 }
 
