@@ -4,11 +4,12 @@
  */
 import { agentWarning } from "../../cluster/agent/conditions.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
 import { isPreview, services } from "../../delivery/application/state.ts";
 import { certificateEnding } from "../../delivery/certificate/conditions.ts";
 import { certificates } from "../../delivery/certificate/state.ts";
 import { cloudCertificateStuck } from "../../delivery/cloud-certificate/cloud-certificate.ts";
-import { cloudCertificates } from "../../delivery/cloud-certificate/state.ts";
+import { cloudCertificates, type CloudCertificateRow } from "../../delivery/cloud-certificate/state.ts";
 import { entranceFailed } from "../../delivery/ingress/failed.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { routeClosed, routesUnserved } from "../../delivery/routing/conditions.ts";
@@ -20,6 +21,7 @@ import { someOf } from "../../kernel/text/some-of.ts";
 import { byName, type Stored, type World } from "../../kernel/world.ts";
 import { networkNodes } from "../../network/node/state.ts";
 import { networkUnavailable, pathBroken } from "../../network/status/conditions.ts";
+import { brokenPathsOf } from "../../network/status/status.ts";
 import { workloadFailing } from "../../scheduling/workload/conditions.ts";
 import { hasReadyInstance } from "../../scheduling/workload/trace.ts";
 import { replicaFailing } from "../../storage/volume/conditions.ts";
@@ -44,11 +46,8 @@ interface Watch {
 }
 
 const watches: readonly Watch[] = [
-  {
-    noun: networkNodes.name,
-    conditions: [pathBroken, networkUnavailable],
-    subjects: (world) => world.by(networkNodes, "has", "fault"),
-  },
+  { noun: networkNodes.name, conditions: [pathBroken], subjects: listCutOffFromLiving },
+  { noun: networkNodes.name, conditions: [networkUnavailable], subjects: (world) => world.by(networkNodes, "has", "fault") },
   { noun: agents.name, conditions: [agentWarning], subjects: (world) => world.by(agents, "has", "warnings") },
   { noun: entrances.name, conditions: [entranceFailed] },
   { noun: routings.name, conditions: [routeClosed] },
@@ -58,12 +57,18 @@ const watches: readonly Watch[] = [
     subjects: (world) => (haveEntrancesFailed(world) ? world.all(routings) : []),
   },
   { noun: certificates.name, conditions: [certificateEnding] },
-  { noun: cloudCertificates.name, conditions: [cloudCertificateStuck] },
+  {
+    noun: cloudCertificates.name,
+    conditions: [cloudCertificateStuck],
+    subjects: (world) => [...world.all(cloudCertificates)].filter(({ row }) => !isBeingIssued(row)),
+  },
   { noun: volumes.name, conditions: [volumeFull, replicaFailing] },
   { noun: workloads.name, conditions: [workloadFailing], subjects: listPartlyFailing },
 ];
 
 const namedMax = 3;
+/** For each rule. The finding of one broken tunnel reads all the others, and every node may report one. */
+const findingsMax = 20;
 
 /** One warning for each rule. */
 export function listPendingFaults(world: World, reader: Identity, now: number): readonly Reason[] {
@@ -72,27 +77,45 @@ export function listPendingFaults(world: World, reader: Identity, now: number): 
       maySeeThing(world, reader, { noun, id }),
     );
     return conditions.flatMap((condition) => {
-      const reasons = visible.flatMap((subject) => {
-        const finding = findNow(world, condition, subject, now);
-        if (finding === undefined || isLeftToAlerts(world, condition.name, subject.id)) return [];
+      const found = visible
+        .values()
+        .flatMap((subject) => {
+          const finding = findNow(world, condition, subject, now);
+          return finding === undefined ? [] : [{ subject, finding }];
+        })
+        .take(findingsMax)
+        .toArray();
+      const reasons = found.flatMap(({ subject, finding }) => {
+        if (isLeftToAlerts(world, condition.name, subject.id)) return [];
         // At the head of a node's findings it would hide their remedy.
         const { origin, ...withoutOrigin } = finding;
         const shown = origin?.startsWith(nodeOrigin("")) === true ? withoutOrigin : finding;
         return buildReason(condition.name, "warning", shown, { noun, id: subject.id });
       });
-      return mergeReasons(world, reasons);
+      return mergeReasons(world, reasons, found.length < findingsMax);
     });
   });
 }
 
-function mergeReasons(world: World, reasons: readonly Reason[]): readonly Reason[] {
+function mergeReasons(world: World, reasons: readonly Reason[], areAll: boolean): readonly Reason[] {
   const [first, ...others] = orderByEffect(reasons);
   if (first === undefined || others.length === 0) return reasons;
   const names = others
     .slice(0, namedMax)
     .flatMap(({ thing }) => (thing === null ? [] : subjectName(world, thing.noun, thing.id)));
-  return [{ ...first, summary: `${first.summary}; likewise ${someOf(names, namedMax, others.length)}`, count: reasons.length }];
+  const rest = areAll ? someOf(names, namedMax, others.length) : `${names.join(", ")} and many more`;
+  return [{ ...first, summary: `${first.summary}; likewise ${rest}`, count: reasons.length }];
 }
+
+/** A peer that is silent itself, or reboots, explains the tunnel to it. */
+function listCutOffFromLiving(world: World): readonly Stored[] {
+  const isUp = (node: string): boolean => world.get(agents, node)?.row.contact !== "suspected" && !isDownOnPurpose(world, node);
+  return world.by(networkNodes, "has", "fault").filter(({ row }) => brokenPathsOf(world, row).some(({ peer }) => isUp(peer)));
+}
+
+/** That takes a cloud some minutes. */
+const isBeingIssued = ({ status }: CloudCertificateRow): boolean =>
+  status?.fault === "" && status.certificate?.state === "pending" && status.certificate.problem === "";
 
 /** Also if there is none. One that is starting has not. */
 const haveEntrancesFailed = (world: World): boolean =>

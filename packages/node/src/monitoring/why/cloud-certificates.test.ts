@@ -5,6 +5,8 @@ import {
   CloudCertificateWanted,
   type Observed,
 } from "@aether/core/internal/delivery/cloud-certificate/events";
+import { listPendingFaults } from "@aether/core/internal/monitoring/health/pending-faults";
+import { operator } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { WhySite } from "./testing/why-site.ts";
@@ -52,4 +54,13 @@ it("does not say that the load balancer lacks a certificate while the earlier on
   observe({}, true);
   observe({ id: "second", state: "pending" }, false);
   expect(await site.chain(host)).toMatch(/^the load balancer still shows the earlier certificate of .*\nbecause .*DNS record/);
+});
+
+it("health warns at once of a refusal, but not while the cloud issues the certificate", async () => {
+  const { site, observe } = await serving();
+  const listRules = () => listPendingFaults(site.world, operator, site.clock.now()).map(({ rule }) => rule);
+  observe({ state: "pending" }, false);
+  expect(listRules()).toEqual([]);
+  observe({ state: "pending" }, false, "the credentials may not write the DNS record");
+  expect(listRules()).toEqual(["cloud-certificate-stuck"]);
 });

@@ -6,7 +6,7 @@ import { AlertRuleSet } from "@aether/core/internal/monitoring/alert-rule/events
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { NetworkNodeAdded, NetworkNodeReported } from "@aether/core/internal/network/node/events";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { exited, unready, WhySite } from "./testing/why-site.ts";
 
@@ -57,6 +57,24 @@ describe("health, before any alert,", () => {
     expect(askHealth(site)).toMatchObject({ status: "warning", headline: "edge does not reach a1 at UDP port 7401" });
     reportSilent(site, "edge");
     expect(askHealth(site).status).toBe("healthy");
+  });
+
+  it("does not blame the tunnel to a node that is silent itself", async () => {
+    const site = await servingOnTwoNodes();
+    await site.contact("a1", "suspected");
+    reportSilent(site, "edge", "a1");
+    expect(askHealth(site).reasons.map(({ rule }) => rule)).not.toContain("network-path-broken");
+  });
+
+  it("reads all broken tunnels a bounded number of times, however many nodes report one", async () => {
+    const site = await servingOnTwoNodes();
+    for (let at = 10; at < 210; at++) {
+      site.apply([NetworkNodeAdded.of(`b${at}`, { incarnation: 1, block: `10.112.${at}.0`, generation: 1 })]);
+      reportSilent(site, `b${at}`, "a1");
+    }
+    const by = vi.spyOn(site.world, "by");
+    expect(askHealth(site).reasons[0]?.summary).toMatch(/likewise b\d+, b\d+, b\d+ and many more$/);
+    expect(by.mock.calls.filter(([, , key]) => key === "fault").length).toBeLessThan(25);
   });
 
   it("leaves out a rule that is off", async () => {
