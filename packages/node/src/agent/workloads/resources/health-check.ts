@@ -129,7 +129,7 @@ async function resolveHeaders(task: Task, check: Check, secrets: Secrets | undef
   return headers;
 }
 
-/** The output of a failure is standard error, or of standard output if that is empty. */
+/** The output of a failure is standard error, or standard output if that is empty. */
 async function runCommand(execution: Execution, signal: AbortSignal): Promise<Failure> {
   const listener = addAbortListener(signal, () => execution.kill());
   execution.stdin.end();
