@@ -67,8 +67,11 @@ export function describeServing(serving: Serving | undefined, application: strin
     return { ending: "has ended", tone: "busy", lines: ["It is not known yet whether visitors are served"] };
   const lines = serving.outages.map(({ name, why }) => `${name}: ${why}`);
   if (serving.state === "starting") return { ending: "has ended, and services are starting", tone: "busy", lines };
-  if (serving.state === "down")
-    return { ending: `has ended, but ${application ?? "something"} does not serve now`, tone: "bad", lines };
+  if (serving.state === "down") {
+    const isUnheard = serving.outages.length > 0 && serving.outages.every((outage) => outage.isUnheard);
+    const state = isUnheard ? "may be down" : "does not serve now";
+    return { ending: `has ended, but ${application ?? "something"} ${state}`, tone: "bad", lines };
+  }
   if (serving.state === "serves") return { ...outcomes.succeeded, lines: [`${application ?? "Every application"} serves`] };
   return {
     ...outcomes.succeeded,

@@ -62,6 +62,15 @@ it("a change fails if the instances are ready afterwards, and the requests fail"
   });
 });
 
+it("a service on a silent node fails the change, but is not called down", async () => {
+  const unheard = { ...waiting, why: "nothing is heard of it on a2", isUnheard: true };
+  expect(await change([], [starting], [unheard])).toMatchObject({
+    code: exit.notReady,
+    message: "the secret is set, but notes/db may be down",
+    printed: expect.stringContaining("warning: may be down:"),
+  });
+});
+
 it("requests that have failed before the change are a warning", async () => {
   const ended = await change([errors], [starting], [{ ...errors, why: "at another path" }]);
   expect(ended).toEqual({ code: exit.done, printed: expect.stringMatching(/^warning: still down/), seconds: 5 });

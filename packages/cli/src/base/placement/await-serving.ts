@@ -93,7 +93,8 @@ export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): 
 /** `done` says what the command has achieved, so that nobody repeats it. `undo` is the command that takes it back. */
 export function failIfDown(done: string, [first]: readonly Outage[], undo?: string): void {
   if (first === undefined) return;
-  const state = first.outlook === "starting" ? "is still starting" : "fails";
+  const failure = first.isUnheard === true ? "may be down" : "fails";
+  const state = first.outlook === "starting" ? "is still starting" : failure;
   const hint = `see: ${first.command}${undo === undefined ? "" : `; to go back: ${undo}`}`;
   throw new Failure(exit.notReady, `${done}, but ${printable(first.name)} ${state}`, printable(hint));
 }
@@ -188,5 +189,6 @@ function formatOutages(down: readonly Outage[]): string {
     .slice(0, shownMax)
     .map(({ name, why, command }) => `  ${printable(`${name}: ${why}`)}\n    ${printable(command)}\n`);
   const more = down.length > shownMax ? `  … and ${down.length - shownMax} more; see: aether health\n` : "";
-  return `warning: still down:\n${lines.join("")}${more}`;
+  const state = down.every(({ isUnheard }) => isUnheard) ? "may be down" : "still down";
+  return `warning: ${state}:\n${lines.join("")}${more}`;
 }

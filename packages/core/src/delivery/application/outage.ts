@@ -8,6 +8,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { isDataGone } from "../../storage/backup/gone-data.ts";
 import { scopeOfVolume } from "../../storage/backup/sets/scope.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -38,6 +39,8 @@ interface Cause {
   readonly command?: string;
   /** The rule that has found it, unless that is `service-down`. */
   readonly rule?: string;
+  /** Its instances are on silent nodes, and may still run. */
+  readonly isUnheard?: true;
 }
 
 export interface Outage extends Cause {
@@ -144,7 +147,10 @@ function checkWorkload(world: World, workload: Workload, now: number): Cause | u
   if (!isSettled(world) || world.count(agents) === 0)
     return { why: "no agent has joined, or not all have reported", outlook: "blocked", command: "aether node list" };
   const details = [`${state}, ${ready} of ${desired} ready`, ...(waiting?.reasons.map(({ text }) => text) ?? [])];
-  return { why: details.join("; "), outlook: state === "starting" ? "starting" : "failing" };
+  if (state === "starting") return starting(details.join("; "));
+  const silence = describeSilence(world, serviceIdOf(world, workload.id));
+  if (silence === undefined) return { why: details.join("; "), outlook: "failing" };
+  return { why: [silence, ...details].join("; "), outlook: "failing", isUnheard: true };
 }
 
 function checkRoutes(world: World, service: string, { release, ready }: Side): Cause | undefined {

@@ -43,6 +43,8 @@ export const OutageShown = named(
     application: NullOr(Text),
     needsVolume: Schema.optionalKey(Schema.Boolean),
     rule: Schema.optionalKey(Text),
+    /** Its instances are on silent nodes, and may still run. */
+    isUnheard: Schema.optionalKey(Schema.Literal(true)),
     why: Text,
     command: Text,
     outlook: Schema.Literals(["starting", "failing", "lasting", "blocked"]),

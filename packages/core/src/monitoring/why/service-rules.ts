@@ -1,4 +1,5 @@
 /** What can be wrong with a service of an application: its orders, its instances, the way to it, and its deployments. */
+import { agents } from "../../cluster/agent/state.ts";
 import { ServiceOrderBegun, ServiceOrderQueued, ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { ServiceSlotsStopped } from "../../delivery/application/events.ts";
 import { quoteNode } from "../../storage/volume/lacks.ts";
@@ -12,8 +13,10 @@ import { DeploymentAdvanced } from "../../delivery/deployment/events.ts";
 import { isTakenAlong } from "../../delivery/deployment/joint-rollback.ts";
 import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
 import { deploymentId, serviceOf, workloadName } from "../../delivery/release/release.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
 import { isHttp } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
+import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { PlacementReported } from "../../workloads/placement/events.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
@@ -107,10 +110,15 @@ const failingInstances: Rule<Subject> = ({ name, thing, sides }, inquiry) => {
   if (side === undefined || cause === undefined || isMild(cause)) return cause;
   const all = [sides.stable, sides.candidate].flatMap((each) => each?.ready ?? []);
   const ready = countServing(new Set(all.map(({ id }) => id)).size, cause, inquiry);
-  const answers503 = ready === 0 && sides.stable?.release.routes.some(isHttp) === true;
+  const answers503 = ready === 0 && sides.stable?.release.routes.some(isHttp) === true && !mayServeUnheard(side, inquiry);
   const state = answers503 ? "answers 503: no instance is ready" : describeShortage(side.workload, ready, side.size, inquiry);
   return because(link(thing, `${name} ${state}`), cause, ready === 0 ? "down" : undefined);
 };
+
+/** An entrance that is silent too has not been told to drop the instances of silent nodes. */
+const mayServeUnheard = ({ workload }: Side, { world }: Inquiry): boolean =>
+  describeSilence(world, workload) !== undefined &&
+  [...world.all(entrances)].some(({ id }) => world.get(agents, id)?.row.contact !== "reachable");
 
 /** Of a release that runs beside the stable one. */
 const failingCandidate: Rule<Subject> = ({ name, sides: { deployment, running } }, inquiry) => {

@@ -1,4 +1,5 @@
 /** Lost contact never means failed: the instances of a node whose daemon is stopped may serve on. */
+import { decideServing } from "@aether/core/internal/delivery/application/serving";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { VolumeBackedUp } from "@aether/core/internal/storage/backup/events";
@@ -63,4 +64,19 @@ it("lists and health say that nothing is heard, and no finding begins with a rem
     expect(reasons.map(({ next }) => next.command)).not.toContain("aether node recover a2");
     expect(reasons.flatMap(({ remedies = [] }) => remedies.map(({ command }) => command))).toContain("aether node recover a2");
   }
+});
+
+it("the verdict by which commands end says that nothing is heard", async () => {
+  const { world, clock } = await withLostDatabase();
+  expect(decideServing(world, ["db"], new Map(), clock.now()).outages).toMatchObject([
+    { isUnheard: true, why: expect.stringMatching(/^nothing is heard of it on a2; /) },
+  ]);
+});
+
+it("why claims a 503 only while the entrances hear that the instance's node is lost", async () => {
+  const site = await withLostDatabase();
+  await site.contact("a1", "lost");
+  expect(await site.chain("web")).toMatch(/^shop\/web answers 503/);
+  await site.contact("edge", "lost");
+  expect(await site.chain("web")).toMatch(/^shop\/web may be down/);
 });
