@@ -107,6 +107,7 @@ const list = (view: string): Page => ({ place: () => ({ view }) });
 /** Commands that only show something, and those whose form is on the page of their subject. */
 export const pages: Readonly<Record<string, Page>> = {
   "alert ack": list("alerts"),
+  "app backup create": { place: ({ name }) => placeOfThing(`application/${name}`) },
   "app status": { place: ({ id }) => placeOfThing(`${id.includes(".") ? "deployment" : "app-service"}/${id}`) },
   "artifact list": list("artifacts"),
   "cluster status": list("nodes"),

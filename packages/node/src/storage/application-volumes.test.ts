@@ -2,6 +2,8 @@
 import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { findUsers, planMove } from "@aether/core/internal/migration/volume/plan";
 import { findVolumesWithoutBackup } from "@aether/core/internal/monitoring/health/checklist";
+import { failedJob } from "@aether/core/internal/monitoring/why/volume-rules";
+import type { Inquiry } from "@aether/core/internal/monitoring/why/chain";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumeFull } from "@aether/core/internal/storage/volume/usage";
@@ -555,4 +557,13 @@ it("health names an application's volume that has no backup", async () => {
 it("a finding calls an application's volume by its full name", async () => {
   const { world } = await deployed();
   expect(subjectName(world, "volume", id)).toBe("shop/uploads");
+});
+
+it("after a failed backup, why advises to mend the cause and then to back up the application", async () => {
+  const site = await deployed(shop(backup));
+  const { world } = site;
+  await report(site, await ask(site, { kind: "backup" }, id), { outcome: { fault: "Permission denied (publickey)" } });
+  expect(failedJob(world.get(volumes, id)!, { world } as unknown as Inquiry)?.next).toBe(
+    "mend that cause first, then: aether app backup create shop",
+  );
 });

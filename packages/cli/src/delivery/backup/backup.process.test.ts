@@ -110,7 +110,10 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     backedUp.until = turn();
     expect(said).toMatch(/^backup \w{8} of ring: 6 volumes, .* \(consistent\)/);
     backedUp.id = said.split(" ")[1] ?? "";
-    await aether("volume backup create count.2.right");
+    const [, single] = /backup ([0-9a-f]{8})/.exec(await aether("volume backup create count.2.right")) ?? [];
+    expect(await aether(`app restore ring --backup ${single}`, exit.notFound)).toContain(
+      `aether volume restore ring/count.2.right --backup ${single}`,
+    );
     await awaitIdle();
     const { backups } = await operator.json<SetsShown>("app", "backup", "list", "ring/count", "--refresh");
     expect(backups).toMatchObject([{ id: backedUp.id, missing: [], oneMoment: true }]);

@@ -5,6 +5,7 @@ import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { readCatalog } from "../../storage/backup/api.ts";
 import { noBackup, parseSecond, parseSelector, takeReplay } from "../../storage/backup/choose.ts";
 import { newerForeignText } from "../../storage/backup/text.ts";
 import { readSets, refreshSets, refreshUnfilled, type Target } from "./target.ts";
@@ -32,6 +33,7 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : await refreshUnfilled(target, sets);
   const found = pickWhole(known) ?? (named === undefined ? undefined : findNamedSet(known.backups, named));
   if (found === undefined) {
+    if (named !== undefined) await refuseBackupOfOneVolume(target, known, named);
     const last = known.backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
     if (named === undefined && until === Infinity && last !== undefined)
       throw new Failure(
@@ -45,4 +47,16 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   }
   if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
   return found;
+}
+
+async function refuseBackupOfOneVolume({ api, name }: Target, { volumes }: SetsShown, named: string): Promise<void> {
+  for (const { volume, fullName = volume } of volumes) {
+    const { backups } = await readCatalog(api, volume);
+    if (backups.some(({ id }) => named.startsWith(id)))
+      throw new Failure(
+        exit.notFound,
+        `${named} is a backup of the single volume ${fullName}, not of ${name} as a whole`,
+        `to restore that volume: aether volume restore ${fullName} --backup ${named}`,
+      );
+  }
 }

@@ -12,7 +12,9 @@ it("warns of another application's backup only if it would have been chosen", ()
 });
 
 it("advises to check the repository only after a fault of it", () => {
-  expect(adviseAfterFault("the repository /backups cannot be used: permission denied")).toMatch(/^check the repository/);
+  expect(adviseAfterFault("the repository /backups cannot be used: permission denied")).toMatch(
+    /^check the repository.*key or credentials/,
+  );
   expect(adviseAfterFault("the store of /backups does not answer (connection refused)")).toMatch(/^check the repository/);
   expect(adviseAfterFault("the before hook exited with code 3")).toBe("remove that cause, then try again");
 });

@@ -116,7 +116,7 @@ export function removalText(catalog: CatalogShown | undefined): string {
 /** The fault itself has been printed, so no command that shows it again would help. */
 export const adviseAfterFault = (fault: string): string =>
   isRepositoryFault(fault)
-    ? "check the repository: its address, its permissions and its free space; then try again"
+    ? "check the repository: its address, its key or credentials, its permissions and its free space; then try again"
     : "remove that cause, then try again";
 
 export const keptDataText = (name: string, { at, volumes }: NonNullable<SetsShown["undo"]>): string =>

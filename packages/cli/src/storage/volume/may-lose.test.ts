@@ -25,3 +25,10 @@ it("a database whose log is copied may lose a minute", () => {
     "the last minute of writes",
   ]);
 });
+
+it("a database whose log has fallen behind may lose what came after the copied log", () => {
+  const recovery = { backup: "b359aec7", replay: { kind: "end" }, at: Date.UTC(2027, 0, 9, 19, 15, 28) } as const;
+  const catalog = { ...backedUp, log: { window: [], recovery } };
+  expect(mayLoseCell(volumeWith(null), catalog)).toBe("since 2027-01-09 19:15:28");
+  expect(mayLoseFact(null, catalog)).toBe("the writes since 2027-01-09 19:15:28 UTC, where its copied log ends");
+});

@@ -28,6 +28,7 @@ import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { isInNodeFolder } from "../../workloads/spec/drivers.ts";
 import { explainMissingStandby } from "../../storage/failover/standby-status.ts";
 import { wantsStandby } from "../../storage/failover/with-standby.ts";
+import { backupCommandOf } from "../../storage/backup/sets/backup-command.ts";
 import { describeLostVolume } from "../../storage/backup/unavailable.ts";
 import { CloudDiskAssigned, CloudDiskOrdered, CloudDiskReported } from "../../storage/cloud-disk/events.ts";
 import { answerOf, type CloudDisk } from "../../storage/cloud-disk/state.ts";
@@ -136,13 +137,6 @@ export const lackingCopy: Rule<Volume> = (volume, inquiry) => {
   return fault(link(`volume/${id}`, `volume ${name} is not copied: ${row.fault}`, volume), `aether volume show ${name}`);
 };
 
-/** The text has the whole cause, so the next step is to try again. */
-const retryCommands: Readonly<Record<string, string>> = {
-  backup: "aether volume backup create",
-  verify: "aether volume backup verify",
-  snapshot: "aether volume snapshot create",
-};
-
 /** The newest job of some kind, such as a backup, has failed. */
 export const failedJob: Rule<Volume> = ({ id }, inquiry) => {
   const ended = inquiry.world
@@ -154,8 +148,16 @@ export const failedJob: Rule<Volume> = ({ id }, inquiry) => {
   if (failed === undefined) return undefined;
   const name = volumeName(inquiry, id);
   const text = `the last ${failed.row.task.kind} of volume ${name} has failed: ${failed.row.outcome.fault}`;
+  const retryCommands: Readonly<Record<string, string>> = {
+    backup: backupCommandOf(inquiry.world, id),
+    verify: `aether volume backup verify ${name}`,
+    snapshot: `aether volume snapshot create ${name}`,
+  };
   const retry = retryCommands[failed.row.task.kind];
-  return { ...fault(link(`volume-job/${failed.id}`, text, failed), retry && `${retry} ${name}`), gravity: "mild" };
+  return {
+    ...fault(link(`volume-job/${failed.id}`, text, failed), retry && `mend that cause first, then: ${retry}`),
+    gravity: "mild",
+  };
 };
 
 /** A job waits for its store, or for a lock in its repository. */

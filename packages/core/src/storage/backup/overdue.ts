@@ -9,6 +9,7 @@ import type { Backup } from "../job/shapes.ts";
 import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { listMisdated } from "./dates.ts";
 import type { Next } from "./events.ts";
+import { backupCommandOf } from "./sets/backup-command.ts";
 import { catalogOf, listIncompleteBackups } from "./state.ts";
 
 /** A backup has until the next one is due, but within these limits. */
@@ -32,7 +33,7 @@ export const volumeBackupOverdue: Condition = {
           : `volume ${name} has had no good backup since ${minuteText(newest.at)}, although one was due`,
       next: {
         when: "to back it up now, or see why that fails",
-        command: `aether volume backup create ${name}`,
+        command: backupCommandOf(world, id),
       },
       alternatives: [{ when: "to see what its jobs wait for", command: `aether volume job list ${name}` }],
       needsPerson: true,

@@ -35,11 +35,12 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     list: {
       name: "volumes",
       tables: [volumes, catalogs],
-      show: (_rows, id, { caller }, world): CatalogShown | undefined => {
+      show: (_rows, id, { caller, now }, world): CatalogShown | undefined => {
         const shown = maySeeVolume(world, caller, id) ? showCatalog(world, id) : undefined;
         if (shown === undefined) return undefined;
         const newest = findNewest(shown.backups);
-        return { ...shown, backups: newest === undefined ? shown.backups.slice(-1) : [newest] };
+        const log = shown.hasCurrentLog === true ? undefined : showLog(world, id, now);
+        return { ...shown, backups: newest === undefined ? shown.backups.slice(-1) : [newest], ...(log && { log }) };
       },
     },
   }),

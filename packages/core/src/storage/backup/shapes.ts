@@ -87,7 +87,7 @@ export const CatalogShown = named(
     restoredAt: Schema.optionalKey(Count),
     /** It is a database whose log in the repository lacks at most the last minute. */
     hasCurrentLog: Schema.optionalKey(Schema.Literal(true)),
-    /** Of a database whose log is in the repository. Not in lists. */
+    /** Of a database whose log is in the repository. In lists only without `hasCurrentLog`. */
     log: Schema.optionalKey(LogShown),
     /** With `time`, for such a database: the restore to that time. */
     timePlan: Schema.optionalKey(TimePlan),

@@ -3,6 +3,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { lacksBaseBackup } from "../backup/base-backups.ts";
 import { storeOrigin } from "../backup/blocked.ts";
+import { backupCommandOf } from "../backup/sets/backup-command.ts";
 import { isCommitted } from "../backup/timeline.ts";
 import { isOpen, replacesData, volumeJobs } from "../job/state.ts";
 import { parseSilentStore } from "../job/waits.ts";
@@ -45,7 +46,7 @@ const logGap: Condition<DatabaseRow> = {
         when: "a new base backup ends it, and begins by itself; to see it",
         command: `aether volume job list ${name}`,
       },
-      alternatives: [{ when: "to make one now", command: `aether volume backup create ${name}` }],
+      alternatives: [{ when: "to make one now", command: backupCommandOf(world, id) }],
     };
   },
 };
@@ -67,7 +68,7 @@ const baseMissing: Condition<DatabaseRow> = {
         when: "to see why its backups have failed, if they have",
         command: `aether volume job list ${name}`,
       },
-      alternatives: [{ when: "to make the present data the newest backup", command: `aether volume backup create ${name}` }],
+      alternatives: [{ when: "to make the present data the newest backup", command: backupCommandOf(world, id) }],
       needsPerson: true,
     };
   },
