@@ -36,7 +36,7 @@ import { orderByEffect } from "../finding/order.ts";
 import { maySeeThing } from "../finding/visibility.ts";
 import { hasFault } from "./interruptions.ts";
 import type { Reason } from "./shapes.ts";
-import { buildReason } from "./wording.ts";
+import { areOneStatement, buildReason } from "./wording.ts";
 
 interface Watch {
   readonly noun: string;
@@ -100,6 +100,7 @@ export function listPendingFaults(world: World, reader: Identity, now: number): 
 function mergeReasons(world: World, reasons: readonly Reason[], areAll: boolean): readonly Reason[] {
   const [first, ...others] = orderByEffect(reasons);
   if (first === undefined || others.length === 0) return reasons;
+  if (areOneStatement(reasons)) return [{ ...first, count: reasons.length }];
   const names = others
     .slice(0, namedMax)
     .flatMap(({ thing }) => (thing === null ? [] : subjectName(world, thing.noun, thing.id)));

@@ -24,7 +24,7 @@ import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { protectionNotes } from "./protection-notes.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { unverifiedDeviceNotes } from "./unverified-devices.ts";
-import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
+import { areOneStatement, counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
 import { nodeLost } from "../../cluster/agent/conditions.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 import { orderByEffect } from "../finding/order.ts";
@@ -162,7 +162,8 @@ function summariseAlerts(group: readonly AlertShown[], world: World): readonly R
     return { ...shared, alert: id, acknowledged: alert.acknowledged !== null };
   });
   const [first] = single;
-  if (first === undefined || single.length <= separateReasonsMax) return single;
+  const isOne = areOneStatement(single);
+  if (first === undefined || (single.length <= separateReasonsMax && !isOne)) return single;
   const count = single.reduce((sum, reason) => sum + reason.count, 0);
   const others = someOf(
     sorted
@@ -175,7 +176,7 @@ function summariseAlerts(group: readonly AlertShown[], world: World): readonly R
     {
       ...first,
       severity: single.some(({ severity }) => severity === "critical") ? "critical" : "warning",
-      summary: `${first.summary}; likewise ${others} (${counted(count, "alert")})`,
+      summary: isOne ? first.summary : `${first.summary}; likewise ${others} (${counted(count, "alert")})`,
       alert: `${first.rule}:*`,
       count,
       since: Math.min(...sorted.map(({ since }) => since)),

@@ -9,6 +9,11 @@ import { statementFrom } from "../finding/statement.ts";
 
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`;
 
+/** As when every node reports the one node that none of them reaches. */
+export const areOneStatement = (reasons: readonly Reason[]): boolean =>
+  reasons.length > 1 &&
+  reasons.every(({ origin, summary }) => origin !== undefined && origin === reasons[0]?.origin && summary === reasons[0].summary);
+
 export function buildReason(rule: string, severity: Severity, finding: Finding, thing: Reason["thing"] = null): Reason {
   const statement = statementFrom(finding, severity);
   const detail = showStatementDetail(alertId(rule, thing?.id ?? ""), statement);

@@ -85,7 +85,11 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
     each.gravity === "down" &&
     explanations.includes(each) &&
     chain.every(({ thing: named }) => named !== each.links[0]?.thing);
-  const others = rest.filter((each) => hasNewEnd(each) || isUnnamedPart(each));
+  const shown = new Set(chain.map(({ text }) => text));
+  const others = rest
+    .filter((each) => hasNewEnd(each) || isUnnamedPart(each))
+    .flatMap(({ links }) => links.slice(0, 1))
+    .filter(({ text }) => shown.size < shown.add(text).size);
   const lastLines = first?.lastLines;
   const withRelation = (relation: Link["relation"]) => (each: Link) => ({ ...each, relation });
   return {
@@ -102,7 +106,7 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
     undo: first?.undo ?? null,
     next: first?.undo === undefined ? (first?.next ?? null) : null,
     coincidences: chooseCoincidences(first, things, chain, inquiry).map(withRelation("coincidence")),
-    others: others.slice(0, othersMax).flatMap(({ links }) => links.slice(0, 1).map(withRelation("symptom"))),
+    others: others.slice(0, othersMax).map(withRelation("symptom")),
     readFrom: inquiry.history.horizon,
   };
 }

@@ -11,16 +11,16 @@ import { EntranceReported } from "../../delivery/ingress/events.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { fences, isFencedOff } from "../../fencing/fence/state.ts";
 import { PowerRequested } from "../../fencing/power/events.ts";
-import { someOf } from "../../kernel/text/some-of.ts";
 import { hasFailed, operations, targets } from "../../maintenance/operation/state.ts";
 import { NetworkNodeReported } from "../../network/node/events.ts";
 import { networkNodes, routerOf } from "../../network/node/state.ts";
 import { brokenPathsOf, findCommonEnd } from "../../network/status/status.ts";
-import { formatBrokenPath } from "../../network/status/wording.ts";
+import { formatBrokenPath, formatCommonEnd } from "../../network/status/wording.ts";
 import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { askOperator, because, change, fault, firstOf, isTenant, link, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
+import type { Link } from "./shapes.ts";
 import { explainOperation } from "./operation-rules.ts";
 import { InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";
 import { cloudInstances, revokedAfterReplacement, revokedForReplacement } from "../../cluster/cloud-instance/state.ts";
@@ -194,7 +194,7 @@ export const warned: Rule<string> = (node, inquiry) => {
 
 /** A fault of the private network at this node. With `peers`, only of the paths to those. */
 export function explainNetwork(node: string, inquiry: Inquiry, peers?: readonly string[]): Explanation | undefined {
-  const { world, history } = inquiry;
+  const { world } = inquiry;
   const settings = networkSettingsOf(world);
   const stored = world.get(networkNodes, node);
   if (settings === undefined || stored === undefined) return undefined;
@@ -202,24 +202,33 @@ export function explainNetwork(node: string, inquiry: Inquiry, peers?: readonly 
   const next = `aether network status --node ${node}`;
   const path = brokenPathsOf(world, stored.row).find(({ peer }) => peers?.includes(peer) ?? true);
   if (path !== undefined) {
-    const onset = startOfStreak(
-      history.of(nodeTopic(node), NetworkNodeReported),
-      ({ event: { state } }) => state.state === "ready" && state.brokenPaths.some(({ peer }) => peer === path.peer),
-    );
-    const report = formatBrokenPath(node, path, settings.port);
     const common = findCommonEnd(world);
     if (common !== undefined && [node, path.peer].includes(common.node))
       return fault(
-        link(thing, `${common.node} has no working tunnel to ${someOf(common.peers, 3)}: ${report}`, onset),
+        linkTunnels(common.node, common.peers, formatCommonEnd(common, settings.port), inquiry),
         `check the firewall and the network of ${common.node}; see: aether network status --node ${common.node}`,
       );
-    const text = `the tunnel between ${node} and ${path.peer} is broken: ${report}`;
-    return fault(link(thing, text, onset), `check the firewalls between them; see: ${next}`);
+    const text = `the tunnel between ${node} and ${path.peer} is broken: ${formatBrokenPath(node, path, settings.port)}`;
+    const [one = node, ...others] = [node, path.peer].toSorted();
+    return fault(linkTunnels(one, others, text, inquiry), `check the firewalls between them; see: ${next}`);
   }
   const report = stored.row.report?.state;
   const why = report?.state === "unavailable" ? report.why : routerOf(stored.row)?.fault;
   if (why === undefined || (peers !== undefined && settings.mode !== "enforcing")) return undefined;
   return fault(link(thing, `the private network does not work on ${node}: ${why}`, stored), next);
+}
+
+const datingPeersMax = 3;
+
+/** Every end reports the same fault. Its link is dated from the first report, so that it is one cause from whichever end it is found. */
+function linkTunnels(node: string, peers: readonly string[], text: string, { history }: Inquiry): Link {
+  const findOnset = (from: string, to: readonly string[]) =>
+    startOfStreak(
+      history.of(nodeTopic(from), NetworkNodeReported),
+      ({ event: { state } }) => state.state === "ready" && state.brokenPaths.some(({ peer }) => to.includes(peer)),
+    ) ?? [];
+  const onsets = [findOnset(node, peers), ...peers.slice(0, datingPeersMax).map((peer) => findOnset(peer, [node]))].flat();
+  return link(`network-node/${node}`, text, onsets.toSorted((a, b) => a.index - b.index)[0]);
 }
 
 export const failedEntrance: Rule<string> = (node, { world, history }) => {

@@ -6,7 +6,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import { blockCount } from "../addressing/blocks.ts";
 import { networkNodes, routerOf, type NetworkNodeRow } from "../node/state.ts";
 import { brokenPathsOf, countTakenBlocks, findCommonEnd, isLost } from "./status.ts";
-import { formatBrokenPath } from "./wording.ts";
+import { formatBrokenPath, formatCommonEnd } from "./wording.ts";
 
 const statusOf = (node: string) => ({ when: "to see it", command: `aether network status --node ${node}` });
 
@@ -24,13 +24,14 @@ export const pathBroken: Condition<NetworkNodeRow> = {
     const [first, ...others] = brokenPathsOf(world, row);
     if (settings === undefined || first === undefined || isLost(world, node)) return null;
     const rest = others.length === 0 ? "" : `; its paths to ${others.map(({ peer }) => peer).join(", ")} are broken too`;
-    const common = findCommonEnd(world)?.node;
+    const common = findCommonEnd(world);
     return {
       summary: `${formatBrokenPath(node, first, settings.port)}${rest}`,
       next: statusOf(node),
       ...(common !== undefined && {
-        next: { ...statusOf(common), when: `every broken tunnel ends at ${common}, so check its firewall; see` },
-        origin: `${networkNodes.name}/${common}`,
+        summary: formatCommonEnd(common, settings.port),
+        next: { ...statusOf(common.node), when: `every broken tunnel ends at ${common.node}, so check its firewall; see` },
+        origin: `${networkNodes.name}/${common.node}`,
       }),
       // While the cluster counts, a pair that has never had a path keeps the nodes' ports.
       ...(settings.mode === "counting" && { severity: "warning" }),

@@ -45,15 +45,24 @@ export const isLost = (world: World, node: string): boolean => world.get(agents,
 export const brokenPathsOf = (world: World, row: NetworkNodeRow | undefined): readonly BrokenPath[] =>
   (routerOf(row)?.brokenPaths ?? []).filter(({ peer }) => world.get(networkNodes, peer) !== undefined && !isLost(world, peer));
 
+export interface CommonEnd {
+  readonly node: string;
+  readonly peers: readonly string[];
+  /** Otherwise small packets get through all of its tunnels. */
+  readonly isSilent: boolean;
+}
+
 /** The node that is one end of every broken tunnel, if there are several, with their other ends. */
-export function findCommonEnd(world: World): { readonly node: string; readonly peers: readonly string[] } | undefined {
-  const tunnels = world
+export function findCommonEnd(world: World): CommonEnd | undefined {
+  const paths = world
     .by(networkNodes, "has", "fault")
     .filter(({ id }) => !isLost(world, id))
-    .flatMap(({ id, row }) => brokenPathsOf(world, row).map(({ peer }) => [id, peer]));
+    .flatMap(({ id, row }) => brokenPathsOf(world, row).map(({ peer, cause }) => ({ ends: [id, peer], cause })));
+  const tunnels = paths.map(({ ends }) => ends);
   const node = tunnels[0]?.find((end) => tunnels.every((ends) => ends.includes(end)));
   const peers = [...new Set(tunnels.flat())].filter((end) => end !== node).toSorted();
-  return node === undefined || peers.length < 2 ? undefined : { node, peers };
+  const isSilent = paths.some(({ cause }) => cause === "silent");
+  return node === undefined || peers.length < 2 ? undefined : { node, peers, isSilent };
 }
 
 function showNode(world: World, { id, row }: Stored<NetworkNodeRow>): NetworkNodeShown {

@@ -1,6 +1,8 @@
 /** The words for refusals and broken paths, which the commands, the dashboard and the alerts share. */
+import { someOf } from "../../kernel/text/some-of.ts";
 import type { BrokenPath } from "../protocol/report.ts";
 import type { ShownRefusal } from "./shapes.ts";
+import type { CommonEnd } from "./status.ts";
 
 const reasonTexts: Readonly<Record<ShownRefusal["reason"], string>> = {
   "not-used": "no line: the callee is no service that the caller can use",
@@ -23,3 +25,8 @@ export const formatBrokenPath = (node: string, { peer, cause }: BrokenPath, port
   cause === "silent"
     ? `${node} does not reach ${peer} at UDP port ${port}`
     : `${node} reaches ${peer} at UDP port ${port} only with small packets: the MTU between them is too low`;
+
+export function formatCommonEnd({ node, peers, isSilent }: CommonEnd, port: number): string {
+  const how = isSilent ? `nothing gets through at UDP port ${port}` : "only small packets get through, as the MTU is too low";
+  return `${node} has no working tunnel to ${someOf(peers, 3)}: ${how}`;
+}

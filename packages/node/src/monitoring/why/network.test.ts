@@ -8,6 +8,7 @@ import { NetworkNodeAdded, NetworkNodeReported } from "@aether/core/internal/net
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it, vi } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
+import { VisitedSite } from "./testing/visited-site.ts";
 import { exited, unready, WhySite } from "./testing/why-site.ts";
 
 /** The node reports that these peers, and no others, are silent. Returns the entry's index. */
@@ -70,7 +71,7 @@ describe("health, before any alert,", () => {
     const site = await servingOnTwoNodes();
     for (let at = 10; at < 210; at++) {
       site.apply([NetworkNodeAdded.of(`b${at}`, { incarnation: 1, block: `10.112.${at}.0`, generation: 1 })]);
-      reportSilent(site, `b${at}`, "a1");
+      reportSilent(site, `b${at}`, at % 2 === 0 ? "a1" : "a2");
     }
     const by = vi.spyOn(site.world, "by");
     expect(askHealth(site).reasons[0]?.summary).toMatch(/likewise b\d+, b\d+, b\d+ and many more$/);
@@ -101,6 +102,54 @@ describe("health, before any alert,", () => {
   });
 });
 
+describe("one fault is stated once", () => {
+  const cutOff = "edge has no working tunnel to a1, a2: nothing gets through at UDP port 7401";
+
+  /** web on edge uses db on a1 and cache on a2, and its visitors get errors. */
+  async function failingWith(reports: Readonly<Record<string, readonly string[]>>): Promise<VisitedSite> {
+    const site = new VisitedSite();
+    site.box("edge").lacks = {};
+    const needed = (name: string, node: string): string =>
+      `[[services]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\nconstraints = { nodes = ["${node}"] }\n`;
+    const web = serviceText(1, 'uses = ["db", "cache"]\nconstraints = { nodes = ["edge"] }');
+    await site.deploy(web + needed("db", "a1") + needed("cache", "a2"));
+    site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+    turnNetworkOn(site);
+    await site.pass(120_000);
+    await site.visit(1, 200);
+    await site.pass(20_000);
+    for (const [node, peers] of Object.entries(reports)) reportSilent(site, node, ...peers);
+    await site.visitMixed(3, 2);
+    return site;
+  }
+  const ofAllEnds = { a2: ["edge"], a1: ["edge"], edge: ["a2"] };
+
+  it.each(["shop", "web.example.com", "edge"])("by why %s, however many nodes report it", async (subject) => {
+    const { chain, coincidences, others, note } = await (await failingWith(ofAllEnds)).ask(subject);
+    const lines = [...[...chain, ...coincidences, ...others].map(({ text }) => text), note ?? ""];
+    expect(lines.filter((line) => line.includes("UDP port"))).toEqual([expect.stringContaining(cutOff)]);
+    expect(lines).toEqual([...new Set(lines)]);
+  });
+
+  it("by why, if both ends of one tunnel report it", async () => {
+    const site = await failingWith({ a1: ["edge"], edge: ["a1"] });
+    const [one] = (await site.ask("a1")).chain;
+    const [other] = (await site.ask("edge")).chain;
+    expect(one).toMatchObject({ thing: other?.thing, index: other?.index });
+  });
+
+  it("by why, if one symptom has two causes", async () => {
+    const site = await failingWith({ a2: ["a1", "edge"], a1: ["edge"] });
+    const { chain, others } = await site.ask("web.example.com");
+    expect(others.map(({ text }) => text)).not.toContain(chain[0]?.text);
+  });
+
+  it("by health, if all broken tunnels end at one node", async () => {
+    const { reasons } = askHealth(await failingWith(ofAllEnds));
+    expect(reasons.filter(({ rule }) => rule === "network-path-broken").map(({ summary }) => summary)).toEqual([cutOff]);
+  });
+});
+
 describe("a broken tunnel", () => {
   it("to one of two instances does not make the route unreachable", async () => {
     const site = await servingOnTwoNodes();
@@ -115,7 +164,7 @@ describe("a broken tunnel", () => {
     reportSilent(site, "edge", "a1");
     reportSilent(site, "a2", "a1");
     const { chain, next } = await site.ask("shop");
-    expect(chain.at(-1)?.text).toBe("a1 has no working tunnel to a2, edge: edge does not reach a1 at UDP port 7401");
+    expect(chain.at(-1)?.text).toBe("a1 has no working tunnel to a2, edge: nothing gets through at UDP port 7401");
     expect(next).toBe("check the firewall and the network of a1; see: aether network status --node a1");
     expect(askHealth(site).reasons[0]?.next.command).toBe("aether network status --node a1");
   });

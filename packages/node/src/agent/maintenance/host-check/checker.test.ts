@@ -98,7 +98,7 @@ describe("the check", () => {
       typeof evaluateNetwork
     >[0];
     expect(evaluateNetwork(report, 7401, { ...host, has: () => true }).remedy).toContain(
-      "UDP port 7401 in the provider's firewall",
+      "UDP port 7401 here and on n2, in the host's own firewall and in the provider's",
     );
   });
 });

@@ -127,9 +127,12 @@ export function evaluateNetwork(report: NetworkReport | undefined, port: number,
   const broken = report.state === "ready" ? report.brokenPaths : [];
   if (broken.length === 0) return { state: "passed", found: "the router runs, and no tunnel is broken" };
   const isSilent = broken.some(({ cause }) => cause === "silent");
+  const peers = broken.map(({ peer }) => peer).join(", ");
   return {
     state: "warning",
-    found: `${isSilent ? "nothing gets" : "only small packets get"} through the tunnel to ${broken.map(({ peer }) => peer).join(", ")}`,
-    remedy: isSilent ? `if that node is up, open UDP port ${port} in the provider's firewall` : "see: aether network",
+    found: `${isSilent ? "nothing gets" : "only small packets get"} through the tunnel to ${peers}`,
+    remedy: isSilent
+      ? `if both ends are up, open UDP port ${port} here and on ${peers}, in the host's own firewall and in the provider's`
+      : "see: aether network",
   };
 }
