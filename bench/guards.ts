@@ -1,6 +1,6 @@
 /**
- * Fails when a decision that the speed stands on has been lost: group commit, coalescing, encoding once, garbage that dies
- * young, a heap that does not grow, two members that do not wait for the third, and a small footprint. No etcd takes part.
+ * Fails when a decision that the speed stands on has been lost: group commit, coalescing, encoding once, a heap that does not
+ * grow, two members that do not wait for the third, and a small footprint. No etcd takes part.
  */
 import { basename } from "node:path";
 import { freePort } from "@aether/node/internal/testing/cluster-harness";
@@ -9,7 +9,6 @@ import { fill } from "./fill.ts";
 import { guardLocalCluster, guardNewLeader } from "./footprint.ts";
 import { inspect, type Inspector } from "./inspector.ts";
 import type { BenchCluster } from "./load.ts";
-import { oldBytesOf } from "./old-generation.ts";
 import { costsOf } from "./process-costs.ts";
 import type { Guard, GuardsData } from "./results.ts";
 import { pause, report, smallKeys, type Stage } from "./stage.ts";
@@ -22,7 +21,6 @@ const limits = {
   flushesPerSecond: 10,
   syncsPerMessage: 0.5,
   encodingsPerEntry: 1.2,
-  oldBytesPerCommit: 1_200,
   /** "Heap growth 0": of the floor, from the first third of the load to the last, as a share. About 7 bytes a commit in 3 minutes. */
   heapGrowthShare: 0.1,
   slowdown: 1.1,
@@ -55,7 +53,6 @@ export async function measureGuards(stage: Stage): Promise<GuardsData> {
     const guards = [
       ...footprint.map(({ name, rule, measured, holds }) => verdict(name, rule, measured, holds)),
       await groupCommit(watched),
-      await youngGarbage(watched),
       await independence(watched),
       ...(await coalescingAndEncoding(watched)),
       // Half a minute says nothing of a heap that fills for as long.
@@ -95,16 +92,6 @@ async function groupCommit({ stage, cluster }: Watched): Promise<Guard> {
     measured,
     syncs.every((each) => each <= most),
   );
-}
-
-/** What reaches V8's old generation stays until a full collection, with all the buffers that it names. */
-async function youngGarbage({ cluster, inspectors }: Watched): Promise<Guard> {
-  const total = 40_000;
-  const bytes = await oldBytesOf(inspectors, () => cluster.load({ inFlight: loadInFlight, total, warm: 0 }));
-  const perCommit = bytes.map((each) => each / total);
-  const rule = `at most ${limits.oldBytesPerCommit} bytes a commit reach each member's old generation at ${loadInFlight} in flight`;
-  const holds = perCommit.every((each) => each <= limits.oldBytesPerCommit);
-  return verdict("young garbage", rule, `${perMember(perCommit, 0)} bytes`, holds);
 }
 
 /** The latency of the two that go on, with the third running and stopped in turn. */

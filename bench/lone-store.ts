@@ -39,7 +39,7 @@ function onFatal(e: Error): never {
 
 /** Opens the store of a folder with the limits of a running member, and no snapshots. */
 export async function openLoneStore(dir: string): Promise<EventStore> {
-  const limits = { flushMs: 2_000, flushRows: 2_048, keepEntries: 100_000, snapshotEveryEntries: 1e9, maxInFlight: 4_096 };
+  const limits = { flushMs: 2_000, flushRows: 10_000, keepEntries: 100_000, snapshotEveryEntries: 1e9, maxInFlight: 4_096 };
   const options = { dir: join(dir, "state"), now: Date.now, drawBits: () => "0".repeat(32), onFatal, ...limits };
   return openEventStore(options, registry, noLog, await openSnapshots(join(dir, "snap")));
 }

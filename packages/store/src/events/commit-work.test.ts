@@ -1,9 +1,8 @@
 /** Counts the work that a commit costs a member. A count that rises means that a decision behind the speed of writes is lost. */
 import { byName } from "@aether/core/internal/kernel/world";
-import { Level } from "level";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { eventLoop } from "../timing.ts";
-import { bareKey, putsAtOnceMax, type StateDb } from "./state-db.ts";
+import { bareKey, type StateDb } from "./state-db.ts";
 import { OneMember } from "./testing/one-member.ts";
 import { packView } from "./value-codec.ts";
 
@@ -65,18 +64,6 @@ describe("a changed row", () => {
     const pools = new Set(Array.from({ length: 1_000 }, () => packView("x".repeat(300)).buffer));
     expect(pools.size).toBeLessThanOrEqual(2);
   });
-});
-
-it("the flush of a steady load reaches LevelDB in one call, which leaves no copy for a full garbage collection", async () => {
-  const member = await OneMember.start({ flushMs: 60_000, flushRows: 1_000_000 });
-  members.push(member);
-  member.lead();
-  const rows = putsAtOnceMax / 2;
-  member.fill(rows, rows);
-  member.commit();
-  using batch = vi.spyOn(Level.prototype, "batch");
-  await member.store.flush();
-  expect(batch).toHaveBeenCalledExactlyOnceWith(expect.any(Array), { sync: true });
 });
 
 it("a flush outpaces a member that changes 500 rows in each turn of the event loop, so that flushes do not grow", async () => {

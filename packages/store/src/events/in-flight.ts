@@ -28,12 +28,6 @@ export interface Pending {
   current: boolean;
 }
 
-/**
- * What a retry needs of a request in flight. The discarded tables of a long-lived Map keep their values until a full garbage collection, so
- * this names neither the events nor, once it is answered, a caller.
- */
-export type OpenRequest = Pick<Pending, "fingerprint" | "callers">;
-
 const ambiguous = reject(
   "ambiguous",
   "leadership moved while the command was on its way; it may or may not take effect",
@@ -51,7 +45,7 @@ export class InFlight {
   private head = 0;
   private readonly orphans = new Map<Index, Pending>();
   /** By client, and then by request id. */
-  private readonly requests = new Map<string, Map<string, OpenRequest>>();
+  private readonly requests = new Map<string, Map<string, Pending>>();
   /** The answers that are settled. They wait for {@link tell}, so that no caller runs while a batch is being applied. */
   private outbox: (() => void)[] = [];
   private readonly leader: () => NodeId;
@@ -69,7 +63,7 @@ export class InFlight {
     return this.head < this.queue.length ? (this.queue[this.queue.length - 1] as Pending).index : 0;
   }
 
-  find(r: RequestId): OpenRequest | undefined {
+  find(r: RequestId): Pending | undefined {
     return this.requests.get(r.client)?.get(r.id);
   }
 
@@ -79,13 +73,13 @@ export class InFlight {
     this.callers += p.callers.length;
     this.bytes += p.bytes;
     if (p.request === null) return;
-    const ofClient = this.requests.get(p.request.client) ?? new Map<string, OpenRequest>();
-    this.requests.set(p.request.client, ofClient.set(p.request.id, { fingerprint: p.fingerprint, callers: p.callers }));
+    const ofClient = this.requests.get(p.request.client) ?? new Map<string, Pending>();
+    this.requests.set(p.request.client, ofClient.set(p.request.id, p));
   }
 
   /** A retry that came while the first submission is in flight. */
-  join(first: OpenRequest, done: (a: Answer) => void): void {
-    first.callers.push(done);
+  join(p: Pending, done: (a: Answer) => void): void {
+    p.callers.push(done);
     this.callers++;
   }
 
@@ -166,10 +160,9 @@ export class InFlight {
 
   private finish(p: Pending, answer: Answer): void {
     if (p.request !== null) this.forget(p.request);
-    const callers = p.callers.splice(0);
-    this.callers -= callers.length;
+    this.callers -= p.callers.length;
     this.outbox.push(() => {
-      for (const [i, done] of callers.entries()) done(answer.ok && i > 0 ? { ...answer, replayed: true } : answer);
+      for (const [i, done] of p.callers.entries()) done(answer.ok && i > 0 ? { ...answer, replayed: true } : answer);
     });
   }
 

@@ -4,7 +4,7 @@ import { tableName, byName, type Due, type Stored, type Sums, type Table, type W
 
 interface Ahead {
   /** Undefined: the entries in flight remove the thing. */
-  stored: Stored | undefined;
+  readonly stored: Stored | undefined;
   /** The last entry in flight that changed it: when that one is applied, the applied row is the same. */
   readonly index: number;
   /** What it adds to the count of applied rows: 1, 0 or -1. */
@@ -104,8 +104,6 @@ export class Overlay implements World {
     ahead.delta -= row.counts;
     if (row.index === index) {
       ahead.rows.delete(id);
-      // The Map's discarded tables still name `row`, and would keep its record until a full garbage collection.
-      row.stored = undefined;
       this.layer.release(noun, id);
       return;
     }

@@ -102,11 +102,8 @@ export function numberKey(kind: "s" | "h" | "c", n: number): Buffer {
 export const keyNumber = (key: Uint8Array): number =>
   readU64(Buffer.from(key.buffer, key.byteOffset, key.byteLength), key.length - 8);
 
-/**
- * A write up to this size is handed over in one call, and its copy is freed when it ends. The copy of one that is put together in steps is
- * freed only by a full garbage collection, and V8 does not know of its size. So the flushes of a steady load must stay below this.
- */
-export const putsAtOnceMax = 4_096;
+/** A write up to this size is handed over in one call, and so is each step of a larger one. */
+const putsAtOnceMax = 4_096;
 const bytesAtOnceMax = 4 * 1024 * 1024;
 
 /**

@@ -10,9 +10,6 @@ import { blockKey, type Floor } from "./keys.ts";
 import type { KeyValue } from "./ports.ts";
 import { TermTable } from "./terms.ts";
 
-/** A lone writer makes a small block of each entry, and only the last few are read again. */
-export const heldBlocksMax = 32;
-
 /**
  * The log as memory knows it: terms, the first index of every block, and the newest blocks themselves. Entries handed
  * out are views of the log's own copy of their bytes; older ones are read back and verified each time (invariant A13 of packages/raft/README.md).
@@ -27,8 +24,8 @@ export class Blocks implements LogView {
   #last: EntryId;
   #chain: number;
   #bytes = 0;
-  /** The newest blocks of `#known`, oldest first; together they have `#heldBytes`. */
-  readonly #held: Block[] = [];
+  /** The newest blocks of `#known`, by their first index; together they have `#heldBytes`. */
+  readonly #held = new Map<Index, Block>();
   #heldBytes = 0;
   /**
    * The last block that was read, so that a reader going forward in small steps decodes it once. Other blocks are held as bytes only:
@@ -143,10 +140,10 @@ export class Blocks implements LogView {
   /** Adds the block as the newest, and holds it in memory. The caller sees to it that `#terms` has the terms of its entries. */
   #put(block: Block): void {
     this.#list(block);
-    this.#held.push(block);
+    this.#held.set(block.head.first, block);
     this.#heldBytes += block.value.length;
-    while (this.#held.length > heldBlocksMax || (this.#heldBytes > this.#cacheBytes && this.#held.length > 1))
-      this.#evict(this.#known.get(this.#known.length - this.#held.length));
+    while (this.#heldBytes > this.#cacheBytes && this.#held.size > 1)
+      this.#evict(this.#known.get(this.#known.length - this.#held.size));
   }
 
   /**
@@ -209,12 +206,9 @@ export class Blocks implements LogView {
     if (this.#recent?.first === known.first) this.#recent = null;
   }
 
-  /** Lets go of the block's bytes; it stays readable from disk. Blocks leave only at either end. */
+  /** Lets go of the block's bytes; it stays readable from disk. */
   #evict({ first, bytes }: Known): void {
-    if (this.#held[0]?.head.first === first) this.#held.shift();
-    else if (this.#held.at(-1)?.head.first === first) this.#held.pop();
-    else return;
-    this.#heldBytes -= bytes;
+    if (this.#held.delete(first)) this.#heldBytes -= bytes;
   }
 
   #entriesOf(known: Known): readonly Entry[] {
@@ -226,7 +220,7 @@ export class Blocks implements LogView {
 
   /** The block from memory, or else from disk. One that is not as it was written is reported to `onDamage`, and throws {@link LogDamaged}. */
   #load(known: Known): Block {
-    const held = this.#held.findLast(({ head }) => head.first === known.first);
+    const held = this.#held.get(known.first);
     if (held !== undefined) return held;
     const stored = this.#stored(known.first);
     const block = stored === undefined ? { detail: "it is gone" } : readHead(stored);

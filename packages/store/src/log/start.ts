@@ -46,7 +46,7 @@ export interface StartOptions {
 export const startDefaults: StartOptions = {
   clock: systemClock,
   // Blocks that are held for longer die in V8's old generation, which frees them late. An older block costs one read from LevelDB.
-  cacheBytes: 256 * 1024,
+  cacheBytes: 1024 * 1024,
   pace: { everyMs: 100, everyEntries: 1024 },
   floor: 0,
   torn: false,

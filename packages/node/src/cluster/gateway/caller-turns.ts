@@ -53,9 +53,7 @@ export class CallerTurns {
   /** The work begins before this returns, unless it has to wait. */
   add(caller: Caller, work: Work): void {
     const queue = this.#queues.get(caller.key);
-    const isFirstInLine = this.#queues.size === 0 && !this.#isTurnScheduled;
-    if (isFirstInLine && this.#hasRoom(caller)) this.#begin(caller, work);
-    else if (queue === undefined) this.#queues.set(caller.key, { ...caller, waiting: [work] });
+    if (queue === undefined) this.#queues.set(caller.key, { ...caller, waiting: [work] });
     else queue.waiting.push(work);
     // Those who wait already have their turn first, and not inside this caller's call.
     if (!this.#isTurnScheduled) this.#serve();
@@ -65,38 +63,37 @@ export class CallerTurns {
     while (this.#spentMs < turnMs) {
       const queue = this.#findNext();
       if (queue === undefined) return;
-      const work = queue.waiting.shift();
-      this.#queues.delete(queue.key);
-      if (queue.waiting.length > 0) this.#queues.set(queue.key, queue);
-      if (work !== undefined) this.#begin(queue, work);
+      const beganAt = this.#clock.now();
+      this.#begin(queue);
+      this.#spentMs += this.#clock.now() - beganAt;
     }
     this.#scheduleTurn();
   }
 
   #findNext(): Queue | undefined {
-    for (const queue of this.#queues.values()) if (this.#hasRoom(queue)) return queue;
-    return undefined;
-  }
-
-  #hasRoom({ key, usesReserve }: Caller): boolean {
     const { state, term } = this.#role();
     // A leader that is gone may never answer, and must not keep a window shut.
     if (term !== this.#unanswered.term) this.#unanswered = { term, byCaller: new Map(), total: 0 };
     const { eachClient, allClients } = state === "leader" ? windows.leading : windows.forwarding;
     const { byCaller, total } = this.#unanswered;
-    return usesReserve || (total < allClients && (byCaller.get(key) ?? 0) < eachClient);
+    for (const queue of this.#queues.values()) {
+      const hasRoom = total < allClients && (byCaller.get(queue.key) ?? 0) < eachClient;
+      if (hasRoom || queue.usesReserve) return queue;
+    }
+    return undefined;
   }
 
-  #begin(caller: Caller, work: Work): void {
-    const beganAt = this.#clock.now();
+  #begin(queue: Queue): void {
+    const work = queue.waiting.shift();
+    this.#queues.delete(queue.key);
+    if (queue.waiting.length > 0) this.#queues.set(queue.key, queue);
     const unanswered = this.#unanswered;
-    count(unanswered, caller, 1);
-    work(() => {
-      count(unanswered, caller, -1);
+    count(unanswered, queue, 1);
+    work?.(() => {
+      count(unanswered, queue, -1);
       // Answers come while the store applies entries, which is no moment to decide a command.
       if (this.#queues.size > 0) this.#scheduleTurn();
     });
-    this.#spentMs += this.#clock.now() - beganAt;
   }
 
   #scheduleTurn(): void {

@@ -11,7 +11,6 @@ import { defaultDriverOptions } from "@aether/raft/internal/driver/default-optio
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { LogStorage, NodeId, OpenVerdict, SnapshotStore, Transport } from "@aether/raft/internal/types";
 import { openEventStore, StateLost } from "@aether/store/internal/events/open";
-import { putsAtOnceMax } from "@aether/store/internal/events/state-db";
 import type { EventStore, EventStoreOptions, LogRetention, Submission } from "@aether/store/internal/types";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import { sharedTimer } from "../../host/shared-timer.ts";
@@ -68,10 +67,9 @@ export interface StateRefused {
 
 /**
  * A flush writes the changed rows to disk. It only shortens the next start, which reads 16,384 entries in a fraction of a second. The longer
- * it waits, the more often a row changes between two flushes, and the fewer bytes and syncs a commit costs. But rows that wait
- * for long reach V8's old generation, and a flush must fit into one call of the database, with the rows that change while it is prepared.
+ * it waits, the more often a row changes between two flushes, and the fewer bytes and syncs a commit costs.
  */
-const storeLimits = { flushMs: 2_000, flushRows: putsAtOnceMax / 2, maxInFlight: 16_384 };
+const storeLimits = { flushMs: 2_000, flushRows: 10_000, maxInFlight: 16_384 };
 /**
  * Log entries between snapshots: often enough that a lagging member needs a short one, rare enough to cost nothing. A low `keepEntries`
  * asks for a small log, so snapshots then come sooner: after five times that number.
