@@ -29,7 +29,7 @@ let
   };
 
   # What starts a workload as root must not depend on the workload's PATH, so the agent names these by their usual paths.
-  fixedPaths = [ "/bin/mkdir" "/bin/mount" "/bin/true" "/usr/bin/nsenter" "/usr/bin/setpriv" "/usr/bin/unshare" ];
+  fixedPaths = [ "/bin/mkdir" "/bin/mount" "/bin/rmdir" "/bin/true" "/bin/umount" "/usr/bin/nsenter" "/usr/bin/setpriv" "/usr/bin/unshare" ];
 in
 {
   options.services.aether-agent = {

@@ -15,7 +15,7 @@ const states: Readonly<Record<Exclude<Tone, "idle">, string>> = {
   busy:
     "deploying removing joining draining starting placed stopping queued preparing shifting observing " +
     "holding requested acting scheduled installing installed",
-  warn: "suspected unknown warning degraded unreachable waiting restarting rolling-back rolled-back little-traffic stable-unhealthy held in-maintenance",
+  warn: "suspected warning degraded unreachable waiting restarting rolling-back rolled-back little-traffic stable-unhealthy held in-maintenance",
   bad: "lost fenced critical failed failing refused unhealthy broken worse unproven abandoned down",
 };
 const tones = new Map(Object.entries(states).flatMap(([tone, all]) => all.split(" ").map((state) => [state, tone as Tone])));
