@@ -85,11 +85,9 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
     each.gravity === "down" &&
     explanations.includes(each) &&
     chain.every(({ thing: named }) => named !== each.links[0]?.thing);
-  const shown = new Set(chain.map(({ text }) => text));
-  const others = rest
-    .filter((each) => hasNewEnd(each) || isUnnamedPart(each))
-    .flatMap(({ links }) => links.slice(0, 1))
-    .filter(({ text }) => shown.size < shown.add(text).size);
+  const symptoms = rest.filter((each) => hasNewEnd(each) || isUnnamedPart(each)).flatMap(({ links }) => links.slice(0, 1));
+  const lines = [...chain, ...symptoms];
+  const others = symptoms.filter(({ text }, at) => lines.findIndex((line) => line.text === text) === chain.length + at);
   const lastLines = first?.lastLines;
   const withRelation = (relation: Link["relation"]) => (each: Link) => ({ ...each, relation });
   return {

@@ -110,7 +110,8 @@ describe("one fault is stated once", () => {
     const site = new VisitedSite();
     site.box("edge").lacks = {};
     const needed = (name: string, node: string): string =>
-      `[[services]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\nconstraints = { nodes = ["${node}"] }\n`;
+      `[[services]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\n` +
+      `constraints = { nodes = ["${node}"] }\n`;
     const web = serviceText(1, 'uses = ["db", "cache"]\nconstraints = { nodes = ["edge"] }');
     await site.deploy(web + needed("db", "a1") + needed("cache", "a2"));
     site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
