@@ -10,12 +10,11 @@ import { endsUpStopped, isPreview, services } from "../../delivery/application/s
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
-import { nodeOrigin } from "../../kernel/condition.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
 import type { World } from "../../kernel/world.ts";
-import { hasFault, listActive } from "../../scheduling/workload/instance-faults.ts";
+import { listActive } from "../../scheduling/workload/instance-faults.ts";
 import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { hasReadyInstance, isDown, listNeeded } from "../../scheduling/workload/trace.ts";
 import { quoteNode } from "../../storage/volume/lacks.ts";
@@ -35,6 +34,11 @@ export interface RecentTraffic extends RecentCounts {
   readonly countsOf: NonNullable<RecentCounts["countsOf"]>;
 }
 
+/** A service without a ready instance. One that is excused is only noted, and all others are a warning. */
+interface Unready extends Outage {
+  readonly isExcused: boolean;
+}
+
 const routeFailing = "route-failing";
 const namedMax = 3;
 
@@ -52,13 +56,7 @@ export function withFailingServices(
     maySeeThing(world, reader, { noun: services.name, id }),
   );
   const down = ids.flatMap((id) => findDown(world, id, now) ?? []);
-  // Every release and restart passes through a start, so a start counts only beside a finding about a node.
-  const hasNodeFinding = verdict.reasons.some(({ origin }) => origin?.startsWith(nodeOrigin("")));
-  const { passing = [], harmful = [] } = Object.groupBy(down, ({ id, outlook }) => {
-    const isOrdinary = outlook === "starting" && !hasNodeFinding && !hasFault(world, id);
-    const isPlanned = isPreview(world, id) || [...listNeeded(world, id)].some((each) => isInterrupted(world, each, now));
-    return isOrdinary || isPlanned ? "passing" : "harmful";
-  });
+  const { passing = [], harmful = [] } = Object.groupBy(down, ({ isExcused }) => (isExcused ? "passing" : "harmful"));
   const failing = ids
     .filter((id) => !harmful.some((outage) => outage.id === id))
     .flatMap((id) => findFailing(world, id, traffic, reader) ?? []);
@@ -117,24 +115,40 @@ function isStoppedService(world: World, id: string): boolean {
 }
 
 /** Here and in {@link findFailing}, `why` is a whole sentence. */
-function findDown(world: World, id: string, now: number): Outage | undefined {
+function findDown(world: World, id: string, now: number): Unready | undefined {
   const service = world.get(services, id);
   if (service === undefined || !isDown(world, id) || isLeftToAlerts(world, serviceDown.name, id)) return undefined;
   if (serviceDown.check(service.row, id, world, now) === null) return undefined;
   const [outage] = decideServing(world, [id], new Map(), now).outages;
-  return outage && { ...outage, why: `service ${outage.name} ${describeDown(world, outage)}` };
+  if (outage === undefined) return undefined;
+  const excuse = findExcuse(world, id, now);
+  // Only a warning calls a service down, so that no note contradicts a healthy verdict.
+  const state = excuse === undefined ? describeDown(world, outage) : `is not ready ${excuse}: ${describeProgress(world, outage)}`;
+  return { ...outage, why: `service ${outage.name} ${state}`, isExcused: excuse !== undefined };
+}
+
+/** A start that nobody has ordered, as after a node's return, ends an outage of which visitors still suffer. So it is no excuse. */
+function findExcuse(world: World, id: string, now: number): string | undefined {
+  if (isPreview(world, id)) return "in its preview";
+  return [...listNeeded(world, id)].some((each) => isInterrupted(world, each, now)) ? "during planned work" : undefined;
 }
 
 /** An instance also counts as starting while it finds no node, gets no disk or fails its checks. None of these is sure to end. */
-function describeDown(world: World, { id, outlook, why }: Outage): string {
-  const silence = describeSilence(world, id);
-  if (silence !== undefined) return `may be down: ${silence}`;
-  const [instance] = listActive(world, id);
-  if (outlook !== "starting" || instance === undefined) return `is down: ${why}`;
-  const obstacle = explainAwaitedDisk(world, instance.row);
-  const progress = obstacle ?? (quoteNode(world, instance.row) || why);
-  const isHindered = obstacle !== undefined || isUnready(instance.row);
+function describeDown(world: World, outage: Outage): string {
+  const progress = describeProgress(world, outage);
+  if (describeSilence(world, outage.id) !== undefined) return `may be down: ${progress}`;
+  const [instance] = listActive(world, outage.id);
+  if (outage.outlook !== "starting" || instance === undefined) return `is down: ${progress}`;
+  const isHindered = explainAwaitedDisk(world, instance.row) !== undefined || isUnready(instance.row);
   return isHindered ? `is down: ${progress}` : `is down, and is starting by itself: ${progress}`;
+}
+
+function describeProgress(world: World, { id, outlook, why }: Outage): string {
+  const silence = describeSilence(world, id);
+  if (silence !== undefined) return silence;
+  const [instance] = listActive(world, id);
+  if (outlook !== "starting" || instance === undefined) return why;
+  return explainAwaitedDisk(world, instance.row) ?? (quoteNode(world, instance.row) || why);
 }
 
 function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {

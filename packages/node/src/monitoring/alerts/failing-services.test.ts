@@ -171,13 +171,28 @@ describe("a stopped service", () => {
 describe("a service without a ready instance", () => {
   const waitsForDisk = { phase: "starting", message: "it waits for the cloud disk disk-1" };
 
-  it("is only noted while it starts in a sound cluster", async () => {
+  it("is only noted while it starts on an order", async () => {
     const site = await serving(withDatabase);
-    site.report(site.deployment("db.1").workload, waitsForDisk);
+    const { workload } = site.deployment("db.1");
+    site.apply([WorkloadRestarted.of(workload, {})]);
+    await site.pass(1_000);
+    site.report(workload, waitsForDisk);
     expect(askHealth(site)).toMatchObject({
       status: "healthy",
-      notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
+      notes: expect.arrayContaining([expect.stringContaining("shop/db is not ready during planned work")]),
     });
+  });
+
+  it("is a warning while it starts again without an order, as after its node's return", async () => {
+    const site = await serving(withDatabase);
+    await site.pass(120_000);
+    site.report(site.deployment("db.1").workload, { phase: "starting" });
+    const { status, headline, notes = [] } = askHealth(site);
+    expect([status, headline]).toEqual([
+      "warning",
+      expect.stringMatching(/^service shop\/db is down, and is starting by itself/),
+    ]);
+    expect(notes.join()).not.toContain("shop/db is");
   });
 
   const failsCheck = { health: "unhealthy", message: "its readiness check failed: no table" };
@@ -199,7 +214,7 @@ describe("a service without a ready instance", () => {
     site.report(workload, { phase: "starting", restarts: 1 });
     expect(askHealth(site)).toMatchObject({
       status: "healthy",
-      notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
+      notes: expect.arrayContaining([expect.stringContaining("shop/db is not ready during planned work")]),
     });
   });
 
@@ -224,7 +239,7 @@ describe("a service without a ready instance", () => {
     await site.pass(15_000);
     expect(askHealth(site, onlyVisitor)).toMatchObject({
       status: "healthy",
-      notes: expect.arrayContaining([expect.stringContaining("shop/db is down")]),
+      notes: expect.arrayContaining([expect.stringContaining("shop/db is not ready during planned work")]),
     });
   });
 

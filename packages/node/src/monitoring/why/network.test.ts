@@ -1,6 +1,7 @@
 /** `aether why` for the tunnels of the private network. */
 import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { NodeAdmitted, NodeExpected, NodeJoined, NodeReturned, NodeSuspected } from "@aether/core/internal/cluster/member/events";
+import { hasFault } from "@aether/core/internal/scheduling/workload/instance-faults";
 import { withFailingServices } from "@aether/core/internal/monitoring/health/failing-services";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { AlertRuleSet } from "@aether/core/internal/monitoring/alert-rule/events";
@@ -135,14 +136,15 @@ describe("health, before any alert,", () => {
   });
 
   it.each([
-    [null, []],
-    [1, ["service-down"]],
-  ])("takes a start after the exit code %s for a fault only if that was a crash", async (code, rules) => {
+    [null, false],
+    [1, true],
+  ])("warns of a start after the exit code %s, and takes it for a fault only if that was a crash", async (code, isFault) => {
     const site = await servingOnTwoNodes();
     await site.pass(120_000);
     site.reportOf = () => ({ phase: "starting", restarts: 1, exit: { code, signal: null, oom: false } });
     await site.pass();
-    expect(listRules(site)).toEqual(rules);
+    expect(listRules(site)).toEqual(["service-down"]);
+    expect(hasFault(site.world, "web")).toBe(isFault);
   });
 
   it.each([2, undefined])("names instances that crash in a row (%s) in full, and does not call them down", async (inRow) => {
