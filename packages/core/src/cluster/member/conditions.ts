@@ -16,6 +16,9 @@ import type { Remedy } from "../../kernel/remedy.ts";
 import { listKeptVolumes } from "../../storage/volume/state.ts";
 import { recoveryRemedy } from "./recovery-remedy.ts";
 
+/** The daemon of an own host starts with its machine, and no command of Aether's reaches one that is off and has no power_command. */
+const switchOnFirst = "to bring it back, switch its machine on; if that runs already";
+
 export const memberDown: Condition<NodeRow> = {
   name: "member-down",
   about: "the leader has lost contact with a member",
@@ -83,7 +86,7 @@ function returnRemedy(world: World, node: string): Remedy {
     provider === "local" || world.get(members, node) !== undefined || world.get(cloudInstances, node) !== undefined;
   return isManaged
     ? downFinding(node, provider).next
-    : { when: "to bring it back, run on its host", command: "sudo systemctl start aetherd" };
+    : { when: `${switchOnFirst}, on its host`, command: "sudo systemctl start aetherd" };
 }
 
 const replaceRemedy = (name: string): Remedy => ({ when: "if its machine is gone", command: `aether node replace ${name}` });
@@ -109,7 +112,7 @@ export function downFinding(name: string, provider: Provider, hasQuorum = true):
     next:
       isCloud(provider) && hasQuorum
         ? { when: "if its machine is off", command: `aether node power ${name} on` }
-        : { when: "to bring it back", command: "aether cluster start" },
+        : { when: provider === "hosts" ? switchOnFirst : "to bring it back", command: "aether cluster start" },
     needsPerson: !isCloud(provider) || !hasQuorum,
     ...(provider !== "hosts" && hasQuorum && { action: post("Switch on", `/v1/nodes/${name}/power`, { action: "on" }) }),
   };
@@ -131,7 +134,8 @@ export function marginFinding(voters: number, silent: readonly string[]): Findin
 export function describeMargin(world: World, voters: number, silent: readonly string[]): Finding | null {
   const margin = marginFinding(voters, silent);
   if (margin === null) return null;
-  const own = silent.map((name) => describeSilentMember(world, name).next).find(({ command }) => command !== margin.next.command);
+  const isOwn = ({ when, command }: Remedy): boolean => command !== margin.next.command || when === switchOnFirst;
+  const own = silent.map((name) => describeSilentMember(world, name).next).find(isOwn);
   return {
     ...margin,
     next: own ?? margin.next,

@@ -49,7 +49,10 @@ it("brings a member back as its kind of cluster does", () => {
     action: { path: "/v1/nodes/n2/power" },
   });
   expect(downFinding("n2", "hetzner", false).next.command).toBe("aether cluster start");
-  expect(downFinding("n2", "hosts").next.command).toBe("aether cluster start");
+  expect(downFinding("n2", "hosts").next).toEqual({
+    when: "to bring it back, switch its machine on; if that runs already",
+    command: "aether cluster start",
+  });
   expect(downFinding("n2", "hosts").action).toBeUndefined();
 });
 
