@@ -140,7 +140,7 @@ type Progressing = DeploymentSummary & Pick<DeploymentShown, "startFault">;
 
 /** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */
 export function progressLines(isTerminal: boolean): (all: readonly Progressing[], tell: (line: string) => void) => string {
-  let told = new Set<string>();
+  const isUntold = repeatFilter();
   let last = "";
   const omitToldFault = faultOmitter();
   return (all, tell) => {
@@ -148,14 +148,26 @@ export function progressLines(isTerminal: boolean): (all: readonly Progressing[]
     const lines = behind.map(waitLine);
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
-    const changed = all
-      .filter((one) => !told.has(waitLine(one)))
-      .map(omitToldFault)
-      .map(waitLine);
-    told = new Set(lines);
+    // The conclusion names what is complete.
+    const unfinished = all.filter(({ state }) => state !== "completed");
+    const changed = unfinished.filter(isUntold).map(omitToldFault).map(waitLine);
     last = changed.pop() ?? last;
     for (const line of changed) tell(line);
     return last;
+  };
+}
+
+/** What a deployment waits for comes and goes, and leads back to an earlier line. So each line is told once in each state. */
+function repeatFilter(): (deployment: Progressing) => boolean {
+  const told = new Map<string, { readonly state: Progressing["state"]; readonly lines: readonly string[] }>();
+  return (deployment) => {
+    const { id, state } = deployment;
+    const earlier = told.get(id);
+    const lines = earlier?.state === state ? earlier.lines : [];
+    const line = waitLine(deployment);
+    if (lines.includes(line)) return false;
+    told.set(id, { state, lines: [...lines, line] });
+    return true;
   };
 }
 

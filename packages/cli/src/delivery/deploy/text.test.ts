@@ -108,11 +108,34 @@ it("progress tells each change of a service once, and a terminal the one that is
   const next = progressLines(false);
   const log = new Array<string>();
   const tell = (line: string) => void log.push(line);
-  for (const state of ["preparing", "completed"]) tell(next([at("api.1", state), at("web.1", "queued")], tell));
-  expect(log).toEqual(["release 1 of api is preparing", "release 1 of web is queued", "release 1 of api is complete"]);
+  for (const state of ["preparing", "queued"]) tell(next([at("api.1", state), at("web.1", "queued")], tell));
+  expect(log).toEqual(["release 1 of api is preparing", "release 1 of web is queued", "release 1 of api is queued"]);
+  // The conclusion tells what is complete, so the log's last line stays.
+  expect(next([at("api.1", "completed"), at("web.1", "queued")], tell)).toBe(log[2]);
+  expect(log).toHaveLength(3);
   expect(progressLines(true)([at("api.1", "completed"), at("web.1", "queued")], tell)).toBe(
     "release 1 of web is queued (1 of 2 done)",
   );
+});
+
+it("a log does not repeat a line to which a deployment returns, unless its state has changed between", () => {
+  const next = progressLines(false);
+  const log = new Array<string>();
+  const tell = (line: string) => void (line === log.at(-1) || log.push(line));
+  for (const [state, reason] of [
+    ["preparing", "0 of 1 ready"],
+    ["preparing", "0 of 1 ready; it waits for db"],
+    ["preparing", "0 of 1 ready"],
+    ["queued", ""],
+    ["preparing", "0 of 1 ready"],
+  ] as const)
+    tell(next([{ ...at("web.1", state), reason }], tell));
+  expect(log.map((line) => line.replace("release 1 of web is ", ""))).toEqual([
+    "preparing: 0 of 1 ready",
+    "preparing: 0 of 1 ready; it waits for db",
+    "queued",
+    "preparing: 0 of 1 ready",
+  ]);
 });
 
 it("a failed release is told before those that it took along", () => {
