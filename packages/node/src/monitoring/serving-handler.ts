@@ -10,7 +10,7 @@ import {
 import { services } from "@aether/core/internal/delivery/application/state";
 import { findingRoutes, visitedServicesMax } from "@aether/core/internal/monitoring/finding/routes";
 import { maySeeThing } from "@aether/core/internal/monitoring/finding/visibility";
-import { recallVisit } from "@aether/core/internal/monitoring/health/failed-requests";
+import { keepFailedVisitors, recallVisit } from "@aether/core/internal/monitoring/health/failed-requests";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
@@ -19,7 +19,8 @@ import { handle, type Handler } from "../cluster/server/handler.ts";
 import { visitFrontPages, visitService } from "../delivery/routing/visit.ts";
 import type { TelemetryService } from "./telemetry/service.ts";
 
-type Parts = WorldParts & Pick<AgentParts, "agents"> & { readonly telemetry: Pick<TelemetryService, "readRecentTraffic"> };
+type Parts = WorldParts &
+  Pick<AgentParts, "agents"> & { readonly telemetry: Pick<TelemetryService, "readRecentTraffic" | "readTrafficOf"> };
 
 const visitKinds = { true: visitService, "front-page": visitFrontPages };
 
@@ -43,14 +44,24 @@ export function servingHandler(): Handler<Parts> {
     const world = worldFor(parts.store.world, caller);
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
+    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => {
+      const now = Math.floor(parts.clock());
+      return { index, now, ...decideServing(world, ids, visits, now) };
+    };
     if (kind === "recent") {
       const traffic = await parts.telemetry.readRecentTraffic();
-      const recalled = new Map(ids.map((id) => [id, recallVisit(world, id, traffic, caller)]));
-      return { index, ...decideServing(world, ids, recalled, traffic.now) };
+      return decide(new Map(ids.map((id) => [id, recallVisit(world, id, traffic, caller)])));
     }
-    if (kind === "false") return { index, ...decideServing(world, ids, new Map(), parts.clock()) };
+    if (kind === "false") return decide(new Map());
     const toVisit = listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
-    const visits = await Promise.all(toVisit.map(async (id) => [id, visitFor(caller, await visit(parts, id, kind))] as const));
-    return { index, ...decideServing(world, ids, new Map(visits), parts.clock()) };
+    const { since } = query;
+    // This reading comes before the watch, so that the next one counts what the watch sees apart from older requests.
+    const recent = since === undefined ? undefined : await parts.telemetry.readTrafficOf(toVisit);
+    const visits = toVisit.map(async (id) => {
+      const seen = await visit(parts, id, kind);
+      const judged = since === undefined || recent === undefined ? seen : keepFailedVisitors(world, id, seen, recent, since);
+      return [id, visitFor(caller, judged)] as const;
+    });
+    return decide(new Map(await Promise.all(visits)));
   });
 }

@@ -108,27 +108,23 @@ it("a success without a visitor says what it rests on", async () => {
     return text;
   }
   const page = { host: "notes.test", path: "/", status: 200 };
-  const basis = "no visitor came, so Aether asked only notes.test/ (status 200)";
+  const basis = "no visitor came, so Aether only sent a GET request to notes.test/ (status 200)";
   expect(await printed()).toBe("");
   expect(await printed(page)).toBe(`${basis}\n`);
-  expect(await printed({ host: "*", path: "/", status: 404 })).toContain("asked only the front page (status 404)");
-  expect(await printed({ host: "*", path: "/api", status: 200 })).toContain("asked only the page /api (status 200)");
+  expect(await printed({ host: "*", path: "/", status: 404 })).toContain(
+    "a GET request to the front page (status 404); that counts as serving, because the program has answered",
+  );
+  expect(await printed({ host: "*", path: "/api", status: 200 })).toContain("request to the page /api (status 200)");
   expect(await printed(page, page, page, page)).toMatch(/^[^\n]* 2 more\n$/);
 });
 
-it.each([
-  ["its visitors have failed and then stay away", {}, ["web"]],
-  ["only its front page has failed at first", { askedPages: [{ service: "web", host: "*", path: "/", status: 500 }] }, []],
-])("a front page that answers ends only a front page's failure: %s", async (_, first, down) => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const began = performance.now();
-  const call = async (_method: string, path: string) => {
-    if (!path.includes("visit=true")) return { state: "serves", outages: [] };
-    if (performance.now() - began < 5_000) return { state: "down", outages: [errors], ...first };
-    return { state: "serves", outages: [], askedPages: [{ service: "web", host: "*", path: "/", status: 404 }] };
-  };
-  const ending = awaitServing({ call } as unknown as Api, { err: (_text: string) => undefined } as Shell, {});
-  await vi.runAllTimersAsync();
-  expect((await ending).unexpected.map(({ id }) => id)).toEqual(down);
+it("each poll tells the member when the wait began, by the cluster's clock", async () => {
+  const call = vi.fn<Api["call"]>().mockResolvedValue({ now: 9_000, state: "serves", outages: [] });
+  call.mockResolvedValueOnce({ now: 7_000, state: "starting", outages: [starting] });
+  await awaitServing({ call } as unknown as Api, { err: () => undefined } as unknown as Shell, {});
+  expect(call.mock.calls.map(([, path]) => path)).toEqual([
+    "/v1/serving?visit=false",
+    "/v1/serving?visit=false&since=7000",
+    "/v1/serving?visit=true&since=7000",
+  ]);
 });

@@ -62,9 +62,10 @@ export function readServing(
   api: Api,
   scope: ServingScope = {},
   visit: "true" | "false" | "front-page" | "recent" = "true",
-): Promise<Serving> {
+  since?: number,
+): Promise<Serving & { readonly now: number }> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
-  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
+  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit, since };
   // A call with a long timeout says in a script's log that it is slow, which a mere read of a busy member must not.
   const isVisit = visit !== "false" && visit !== "recent";
   return clientOf(api).findings.serving({ query, ...(isVisit && { timeoutMs: visitMs }) });
@@ -128,7 +129,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   let unchanged = before;
   let hasWaited = false;
   let askedPages: readonly FrontPage[] = [];
-  let lastVisit: Serving | undefined;
+  let waitingSince: number | undefined;
 
   const hasFailedBefore = ({ id, why }: Outage): boolean => failedPages.some((page) => page.id === id && page.why === why);
   // No such command brings a lost entrance back.
@@ -136,11 +137,8 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
     outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
   async function read(visit: "true" | "false") {
-    let serving = await readServing(api, scope, visit);
-    if (visit === "true") {
-      serving = keepFailedVisitors(serving, lastVisit);
-      lastVisit = serving;
-    }
+    const serving = await readServing(api, scope, visit, waitingSince);
+    waitingSince ??= serving.now;
     const { state, outages } = serving;
     askedPages = outages.length === 0 ? (serving.askedPages ?? []) : [];
     const down = outages.filter((outage) => !ignores(outage));
@@ -153,8 +151,6 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   async function probe(): Promise<Probed<Ending>> {
     // Visitors are watched only when all else is there.
     const byRows = await read("false");
-    // What has restarted since deserves a new verdict.
-    if (byRows.awaited.length > 0) lastVisit = undefined;
     const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await read("true");
     const ending = { state, down, unexpected: awaited.filter(isUnexpected) };
     const isStarting = awaited.some(({ outlook }) => outlook === "starting");
@@ -168,22 +164,6 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
 
   const ending = await waitFor({ what: "visitors are served", withinMs, everyMs: 250, waitsOut: isNotReady }, probe);
   return { ending, hasWaited, askedPages };
-}
-
-/** Visitors who give up are no sign of a recovery, and a front page may be static. So their errors stand until a visitor is served. */
-function keepFailedVisitors(serving: Serving, before: Serving | undefined): Serving {
-  if (before === undefined) return serving;
-  const isUnvisited = ({ askedPages = [] }: Serving, id: string): boolean => askedPages.some(({ service }) => service === id);
-  const unresolved = before.outages.filter(
-    (outage) => failsRequests(outage) && !isUnvisited(before, outage.id) && isUnvisited(serving, outage.id),
-  );
-  if (unresolved.length === 0) return serving;
-  const isUnresolved = (id: string): boolean => unresolved.some((outage) => outage.id === id);
-  return {
-    state: "down",
-    outages: [...serving.outages.filter(({ id }) => !isUnresolved(id)), ...unresolved],
-    askedPages: (serving.askedPages ?? []).filter(({ service }) => !isUnresolved(service)),
-  };
 }
 
 export const failsRequests = ({ rule }: Outage): boolean => rule === "route-failing";
@@ -203,7 +183,10 @@ function listAwaited(outages: readonly Outage[], unchanged: readonly Outage[]): 
 function formatAskedPages(pages: readonly FrontPage[]): string {
   if (pages.length === 0) return "";
   const answers = pages.map((page) => `${pageText(page)} (status ${page.status})`);
-  return `${printable(`no visitor came, so Aether asked only ${someOf(answers, shownPagesMax)}`)}\n`;
+  const asked = `no visitor came, so Aether only sent a GET request to ${someOf(answers, shownPagesMax)}`;
+  const looksFailed = pages.some(({ status }) => status !== null && status >= 400);
+  const reason = looksFailed ? "; that counts as serving, because the program has answered, and not with a server error" : "";
+  return `${printable(asked)}${reason}\n`;
 }
 
 function formatOutages(down: readonly Outage[]): string {

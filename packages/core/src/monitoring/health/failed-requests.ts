@@ -62,6 +62,22 @@ export function recallVisit(world: World, id: string, recent: RecentCounts, read
   return visitFor(reader, { visitors, frontPages: [] });
 }
 
+/**
+ * For somebody who has waited since `waitingSince` for a service to serve. Visitors who give up are no sign of a recovery, and a front page
+ * may be static. So their errors stand in for a visit that has met nobody. Three things end that:
+ *
+ * 1. The errors began before the wait, so the awaited act may have repaired their cause.
+ * 2. A visitor has been served since.
+ * 3. The service, or one that it may need, has changed since.
+ */
+export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts, waitingSince: number): Visit {
+  if (isConclusive(visit.visitors)) return visit;
+  const counts = listRecent(id, recent).filter(({ since }) => since >= waitingSince);
+  const lastServed = counts.findIndex(({ traffic }) => traffic.errors === 0);
+  const visitors = findFailures(world, id, lastServed < 0 ? counts : counts.slice(0, lastServed));
+  return visitors === undefined ? visit : { visitors, frontPages: [] };
+}
+
 /** Since a service has lacked another. The count with the first errors may have begun a round earlier, so its successes prove nothing. */
 export function findFailuresSince(world: World, counts: readonly CountedRequests[], lackedAt: number): Traffic | undefined {
   const relevant = counts.filter(({ since }) => since >= lackedAt - roundMs);

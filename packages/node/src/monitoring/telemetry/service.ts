@@ -140,6 +140,12 @@ export class TelemetryService {
     return this.recentTraffic;
   };
 
+  /** Asks the entrances first, and shares no earlier reading. */
+  readonly readTrafficOf = async (services: readonly string[]): Promise<RecentTraffic> => {
+    await this.#traffic.readFailuresOf(services, this.#parts.clock());
+    return this.recentTraffic;
+  };
+
   readonly onTraffic: TrafficHistory["onRound"] = (listener) => this.#traffic.onRound(listener);
 
   get usage(): UsageParts {

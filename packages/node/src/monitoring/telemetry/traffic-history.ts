@@ -120,17 +120,23 @@ export class TrafficHistory {
   async #readFailures(at: number, withinMs: number): Promise<void> {
     const candidates = Array.from(this.#world.all(routings)).flatMap(({ id, at: changedAt }) => {
       const failures = this.#keep(id)?.failures;
-      return failures === undefined ? [] : { id, failures, ageMs: at - Math.max(changedAt, failures.failedAt) };
+      return failures === undefined ? [] : { id, ageMs: at - Math.max(changedAt, failures.failedAt) };
     });
     // `aether health` waits for this reading, so it is one question, and the other routings wait for their round.
     const wanted = candidates
       .filter(({ ageMs }) => ageMs < withinMs)
       .toSorted((a, b) => a.ageMs - b.ageMs)
-      .slice(0, routingsPerQuestion);
+      .slice(0, routingsPerQuestion)
+      .map(({ id }) => id);
+    await this.readFailuresOf(wanted, at);
+  }
+
+  async readFailuresOf(services: readonly string[], at: number): Promise<void> {
+    const wanted = services.flatMap((service) => this.#keep(service)?.failures ?? []);
     if (wanted.length === 0) return;
-    const readings = await this.#read(wanted.map(({ id }) => id));
+    const readings = await this.#read(services);
     if (readings.length === 0) return;
-    for (const { failures } of wanted) failures.take(readings, at);
+    for (const failures of wanted) failures.take(readings, at);
     this.version++;
   }
 
