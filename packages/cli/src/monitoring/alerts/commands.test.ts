@@ -5,10 +5,11 @@ import { reject, type Command, type Rejection } from "@aether/core/internal/kern
 import {
   NotificationDelivered,
   NotificationOrdered,
+  ReceiverObserved,
   ReceiverTested,
   ReceiverTestRequested,
 } from "@aether/core/internal/monitoring/receiver/events";
-import { SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
+import { RecordReceiverTest, SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
 import { spec } from "@aether/core/internal/monitoring/receiver/testing/samples";
 import { beforeEach, expect, it } from "vitest";
 import { commands, groups } from "../../commands.ts";
@@ -92,6 +93,16 @@ it("a receiver is ready only after something has arrived, and fails from a faile
   const message = { cluster: { name: "home", id: "c" }, at: bench.now, groups: [] };
   bench.apply(NotificationOrdered.of("ops", { message }), NotificationDelivered.of("ops", { fault: "" }));
   expect(await typed("alert receiver list")).toMatch(/ops +\w+ +ready/);
+});
+
+it("a receiver's fault is that of its present target and its last attempt", async () => {
+  bench.apply(ReceiverObserved.of("ops", { fault: "its certificate is unknown" }), ReceiverTestRequested.of("ops", {}));
+  bench.do(RecordReceiverTest.of("ops", { request: bench.world.index, fault: "it answers with status 401" }));
+  expect(await typed("alert receiver list")).toMatch(/ops fails since .*: it answers with status 401\n$/);
+  bench.do(SetReceiver.of("ops", { spec: { ...spec, severity: "critical" } }));
+  expect(await typed("alert receiver list")).toMatch(/ops +\w+ +failing/);
+  bench.do(SetReceiver.of("ops", { spec: { ...spec, target: { type: "slack", url: "${secrets:alerts/other}" } } }));
+  expect(await typed("alert receiver list")).toMatch(/ops +\w+ +untested/);
 });
 
 it.each(["show", "ack"])("%s of an unknown subject gives the ids of the rule's alerts", async (verb) => {

@@ -227,7 +227,6 @@ export const alertCommands: readonly CommandSpec[] = [
     args: [],
     flags: [stale],
     outputs: allOutputs,
-    findingsOf: ["receiver"],
     load: receivers("list"),
   },
   {

@@ -26,11 +26,15 @@ const ofReceiver =
 const observed = (id: string, row: ReceiverRow, fault: string) =>
   (row.fault?.text ?? "") === fault ? [] : [events.ReceiverObserved.of(id, { fault })];
 
-/** A pending message is abandoned if the target or the filters change, because it was composed for the old audience. */
-export const eventsToSet = (id: string, row: ReceiverRow | undefined, spec: ReceiverSpec): readonly DomainEvent[] => [
-  events.ReceiverSet.of(id, { spec }),
-  ...(row?.pending != null && !isSameAudience(row.spec, spec) ? [events.NotificationAbandoned.of(id, {})] : []),
-];
+export function eventsToSet(id: string, row: ReceiverRow | undefined, spec: ReceiverSpec): readonly DomainEvent[] {
+  const decided: DomainEvent[] = [events.ReceiverSet.of(id, { spec })];
+  if (row === undefined) return decided;
+  // A pending message was composed for the old audience.
+  if (row.pending !== null && !isSameAudience(row.spec, spec)) decided.push(events.NotificationAbandoned.of(id, {}));
+  // The fault was the old target's, and the next attempt may be far off.
+  if (!isSameJson(row.spec.target, spec.target)) decided.push(...observed(id, row, ""));
+  return decided;
+}
 
 export const receiverRules = [
   commands.SetReceiver.decidedBy((world, { id, spec }) => {
@@ -78,9 +82,12 @@ export const receiverRules = [
     }),
   ),
   commands.RecordReceiverTest.decidedBy(
-    ofReceiver(({ test }, { id, request, fault }) =>
-      test?.index === request && test.fault === null ? [events.ReceiverTested.of(id, { fault })] : [],
-    ),
+    ofReceiver((row, { id, request, fault }) => {
+      if (row.test?.index !== request || row.test.fault !== null) return [];
+      const tested = events.ReceiverTested.of(id, { fault });
+      const failsStill = row.fault !== null && fault !== "";
+      return failsStill ? [tested, ...observed(id, row, fault)] : [tested];
+    }),
   ),
   commands.RecordHeartbeat.decidedBy(ofReceiver((row, { id, fault }) => observed(id, row, fault))),
 ];
