@@ -86,7 +86,10 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
     }
     case "backup": {
       const improvement = adviseFailover(application);
-      const doubt = repository?.startsWith("/") === true ? `, if other nodes have the same folder ${repository}` : "";
+      const doubt =
+        repository?.startsWith("/") === true
+          ? `, provided that ${repository} is a file server's folder, and not on the lost node's own disk`
+          : "";
       if (source.replay !== undefined) {
         const origin = log?.window.length === 0 ? "its last backup, until its log is copied" : "its last backup and its log";
         const cause = `the database in ${name} comes back from ${origin}${doubt}`;

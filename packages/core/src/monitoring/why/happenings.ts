@@ -77,6 +77,9 @@ const plain =
   };
 
 const workName = (id: string, { world }: Inquiry): string => fullNameOf(world, serviceIdOf(world, id));
+/** The time of such an event is that of the cluster's verdict, and the outage has begun earlier. */
+const declaredLost = "had been silent for so long that it was declared lost";
+
 const ofNode = (what: string, weight = weights.none): Reader => plain(weight, ({ id }) => `node ${id} ${what}`);
 
 /** `endings` has the words for each type of event that ends the order. `underWay` holds until the first of them. */
@@ -293,7 +296,7 @@ const readers: Readonly<Record<string, Reader>> = {
     const what = { moved: "was told to leave its node", preempted: "was preempted" }[String(reason)];
     return what && `${parentOf(id)} ${what}`;
   }),
-  AgentLost: ofNode("was lost", weights.restart),
+  AgentLost: ofNode(declaredLost, weights.restart),
   AgentReturned: ofNode("answered again"),
   AgentLabelled: ofNode("got other labels"),
   AgentDrainStarted: order(weights.none, "is being drained", {
@@ -308,7 +311,7 @@ const readers: Readonly<Record<string, Reader>> = {
   }),
   InstanceReplacementOrdered: order(weights.none, "is getting a new machine", { InstanceEnrolled: "got a new machine" }),
   AgentShutdownStarted: order(weights.none, "is shutting down", { AgentLeft: "was shut down" }),
-  NodeLost: ofNode("was lost"),
+  NodeLost: ofNode(declaredLost),
   FenceRequested: order(weights.none, "is to be fenced", {
     FenceProven: "was fenced",
     FenceCancelled: "had a fence that was cancelled",
