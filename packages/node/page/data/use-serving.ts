@@ -13,8 +13,6 @@ export interface ServingScope {
 interface Asking {
   /** Which requests count besides the rows: none, those of the last minutes, or those of now. The last may send one to each route. */
   readonly visit: boolean | "recent";
-  /** When the awaited act ended. Errors from then on stand until a visitor is served. */
-  readonly since?: number | undefined;
   /** No event says that requests fail. */
   readonly maxAgeMs?: number;
   readonly restFactor?: number;
@@ -24,8 +22,8 @@ interface Asking {
 export const serviceNouns = ["app-service", "deployment", "workload", "placement", "routing", "entrance", "agent", "alert"];
 
 /** Undefined without a scope, in the past, and until the cluster has answered. */
-export function useServing(scope: ServingScope | undefined, { visit, since, ...reading }: Asking): Serving | undefined {
-  const path = withQuery(apiPaths.findings.serving, { ...scope, since, visit: visit === true ? undefined : String(visit) });
+export function useServing(scope: ServingScope | undefined, { visit, ...reading }: Asking): Serving | undefined {
+  const path = withQuery(apiPaths.findings.serving, { ...scope, visit: visit === true ? undefined : String(visit) });
   // The overview's verdict changes when requests begin or cease to fail.
   const nouns = [...serviceNouns, "verdict"];
   const { value, problem } = useRead<Serving>(scope === undefined || isPast() ? null : path, { nouns, ...reading });

@@ -1,5 +1,5 @@
 /** How an act goes and how it has ended, with the buttons that cancel or undo it. `text/acts.ts` reads each kind from the cluster's rows. */
-import { useMemo, useRef } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { isPast, shown, state } from "../data/state.ts";
 import { useServing, type ServingScope } from "../data/use-serving.ts";
 import {
@@ -86,17 +86,10 @@ function useOutcome(act: Act, serves: ServingScope | undefined): Outcome {
   const scope = act.state === "succeeded" ? serves : undefined;
   const byRows = useServing(scope, { visit: false, maxAgeMs: verdictAgeMs });
   const visits = isAwaited && isUp(byRows);
-  const since = useEndTime(act);
-  const byVisit = useServing(visits ? scope : undefined, { visit: true, since, maxAgeMs: verdictAgeMs });
+  const byVisit = useServing(visits ? scope : undefined, { visit: true, maxAgeMs: verdictAgeMs });
   if (scope === undefined) return describeOutcome(act);
   if (isUp(byVisit)) served.current = act.id;
   if (served.current === act.id) return describeServed(byRows, scope.application);
   if (!isAwaited) return describeUnwatched(byRows, scope.application);
   return describeServing(visits ? byVisit : byRows, scope.application);
-}
-
-/** Where the cluster does not record when an act has succeeded, it is when this page has seen that. */
-function useEndTime(act: Act): number {
-  const seenAt = useMemo(() => shown().now, [act.id, act.state]);
-  return Math.floor(act.at ?? seenAt);
 }

@@ -16,9 +16,8 @@ async function awaited() {
   site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
   await site.pass(120_000);
   const { world, clock, countsOf } = site;
-  const began = clock.now();
-  function decide({ waitingSince = began, visitors = noTraffic } = {}): string {
-    const visit = keepFailedVisitors(world, "web", { visitors, frontPages }, { now: clock.now(), countsOf }, waitingSince);
+  function decide({ visitors = noTraffic } = {}): string {
+    const visit = keepFailedVisitors(world, "web", { visitors, frontPages }, { now: clock.now(), countsOf });
     return decideServing(world, ["web"], new Map([["web", visit]]), clock.now()).state;
   }
   return { site, decide };
@@ -40,10 +39,11 @@ it("a visitor who is served ends them, during a watch or between two", async () 
   expect(decide()).toBe("serves");
 });
 
-it("errors from before the act do not count, even if it has restarted nothing", async () => {
+it("the errors of a new release count, though they came before anybody asked, and the watch meets only one more", async () => {
   const { site, decide } = await awaited();
+  await site.release(shop(2));
   await site.visit(4, 500);
-  expect(decide({ waitingSince: site.clock.now() })).toBe("serves");
+  expect(decide({ visitors: { ...noTraffic, requests: 1, errors: 1 } })).toBe("down");
 });
 
 it.each([

@@ -44,22 +44,21 @@ export function servingHandler(): Handler<Parts> {
     const world = worldFor(parts.store.world, caller);
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
-    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => {
-      const now = Math.floor(parts.clock());
-      return { index, now, ...decideServing(world, ids, visits, now) };
-    };
+    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => ({
+      index,
+      ...decideServing(world, ids, visits, parts.clock()),
+    });
     if (kind === "recent") {
       const traffic = await parts.telemetry.readRecentTraffic();
       return decide(new Map(ids.map((id) => [id, recallVisit(world, id, traffic, caller)])));
     }
     if (kind === "false") return decide(new Map());
     const toVisit = listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
-    const { since } = query;
     // This reading comes before the watch, so that the next one counts what the watch sees apart from older requests.
-    const recent = since === undefined ? undefined : await parts.telemetry.readTrafficOf(toVisit);
+    const recent = kind === "front-page" ? undefined : await parts.telemetry.readTrafficOf(toVisit);
     const visits = toVisit.map(async (id) => {
       const seen = await visit(parts, id, kind);
-      const judged = since === undefined || recent === undefined ? seen : keepFailedVisitors(world, id, seen, recent, since);
+      const judged = recent === undefined ? seen : keepFailedVisitors(world, id, seen, recent);
       return [id, visitFor(caller, judged)] as const;
     });
     return decide(new Map(await Promise.all(visits)));

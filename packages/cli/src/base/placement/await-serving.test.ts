@@ -108,7 +108,7 @@ it("a success without a visitor says what it rests on", async () => {
     return text;
   }
   const page = { host: "notes.test", path: "/", status: 200 };
-  const basis = "no visitor came, so Aether only sent a GET request to notes.test/ (status 200)";
+  const basis = "too few visitors came just now, so Aether only sent a GET request to notes.test/ (status 200)";
   expect(await printed()).toBe("");
   expect(await printed(page)).toBe(`${basis}\n`);
   expect(await printed({ host: "*", path: "/", status: 404 })).toContain(
@@ -116,15 +116,4 @@ it("a success without a visitor says what it rests on", async () => {
   );
   expect(await printed({ host: "*", path: "/api", status: 200 })).toContain("request to the page /api (status 200)");
   expect(await printed(page, page, page, page)).toMatch(/^[^\n]* 2 more\n$/);
-});
-
-it("each poll tells the member when the wait began, by the cluster's clock", async () => {
-  const call = vi.fn<Api["call"]>().mockResolvedValue({ now: 9_000, state: "serves", outages: [] });
-  call.mockResolvedValueOnce({ now: 7_000, state: "starting", outages: [starting] });
-  await awaitServing({ call } as unknown as Api, { err: () => undefined } as unknown as Shell, {});
-  expect(call.mock.calls.map(([, path]) => path)).toEqual([
-    "/v1/serving?visit=false",
-    "/v1/serving?visit=false&since=7000",
-    "/v1/serving?visit=true&since=7000",
-  ]);
 });

@@ -62,10 +62,9 @@ export function readServing(
   api: Api,
   scope: ServingScope = {},
   visit: "true" | "false" | "front-page" | "recent" = "true",
-  since?: number,
-): Promise<Serving & { readonly now: number }> {
+): Promise<Serving> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
-  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit, since };
+  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
   // A call with a long timeout says in a script's log that it is slow, which a mere read of a busy member must not.
   const isVisit = visit !== "false" && visit !== "recent";
   return clientOf(api).findings.serving({ query, ...(isVisit && { timeoutMs: visitMs }) });
@@ -129,7 +128,6 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   let unchanged = before;
   let hasWaited = false;
   let askedPages: readonly FrontPage[] = [];
-  let waitingSince: number | undefined;
 
   const hasFailedBefore = ({ id, why }: Outage): boolean => failedPages.some((page) => page.id === id && page.why === why);
   // No such command brings a lost entrance back.
@@ -137,8 +135,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
     outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
   async function read(visit: "true" | "false") {
-    const serving = await readServing(api, scope, visit, waitingSince);
-    waitingSince ??= serving.now;
+    const serving = await readServing(api, scope, visit);
     const { state, outages } = serving;
     askedPages = outages.length === 0 ? (serving.askedPages ?? []) : [];
     const down = outages.filter((outage) => !ignores(outage));
@@ -183,7 +180,7 @@ function listAwaited(outages: readonly Outage[], unchanged: readonly Outage[]): 
 function formatAskedPages(pages: readonly FrontPage[]): string {
   if (pages.length === 0) return "";
   const answers = pages.map((page) => `${pageText(page)} (status ${page.status})`);
-  const asked = `no visitor came, so Aether only sent a GET request to ${someOf(answers, shownPagesMax)}`;
+  const asked = `too few visitors came just now, so Aether only sent a GET request to ${someOf(answers, shownPagesMax)}`;
   const looksFailed = pages.some(({ status }) => status !== null && status >= 400);
   const reason = looksFailed ? "; that counts as serving, because the program has answered, and not with a server error" : "";
   return `${printable(asked)}${reason}\n`;

@@ -85,11 +85,7 @@ it("health and the lists name the failing service, though its one visitor raises
   expect((await operator.succeed("app", "status", "shop")).stderr).toMatch(/warning: shop\/web: .* errors, as at \/order/);
 });
 
-it("errors from before a deployment do not fail it, and later ones do though their visitors give up", long, async () => {
-  expect(await deploy()).toMatchObject({ code: exit.done, stderr: expect.stringContaining("no visitor came") });
-  const visits = setInterval(() => void order().catch(() => undefined), 100);
-  onTestFinished(() => clearInterval(visits));
-  setTimeout(() => clearInterval(visits), 20_000);
+it("a deployment that changes nothing fails as health does, though the visitors have given up", long, async () => {
   expect(await deploy()).toMatchObject({ code: exit.notReady, stderr: expect.stringContaining("errors, as at /order") });
 });
 

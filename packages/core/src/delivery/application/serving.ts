@@ -4,7 +4,7 @@
  * 1. The rows must show no outage: instances are ready, and the entrances lead to them (outage.ts).
  * 2. The requests that the entrances count meanwhile must succeed, because a health check often does not touch the database.
  * 3. If nobody has come, or only one request that has failed, the front page of each route must answer in time, and without a server's error.
- *    It does not make up for visitors who have failed since the act (`keepFailedVisitors`).
+ *    It does not make up for visitors who have failed since the last change (`keepFailedVisitors`).
  *
  * Requests fail no command while the operator has put a service into maintenance, or has taken something that it needs.
  */

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { text } from "../../kernel/fields.ts";
-import { consistency, Count, listQuery, named, nextPage, paging, wholeNumber } from "../../kernel/route-shapes.ts";
+import { consistency, Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { listFindings } from "./list.ts";
 import { FindingShown, OutageShown } from "./shapes.ts";
@@ -42,22 +42,19 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
       "`volumes` and `workloads` are ids with commas between them, and stand for their whole applications. Without these and " +
       "`application`, it is about all that you may see. The entrances watch the visitors for up to 2 s. If none comes, they ask for " +
       "the front page of each route (`askedPages`). `visit=false` leaves both out, and `visit=front-page` the watch. " +
+      "Visitors who have failed since the application's last change count until one is served. " +
       "`visit=recent` goes by the requests of the last minutes instead, as the cluster's health does. " +
-      "To wait for the end of an act, give its time or the first answer's `now` as `since`: errors from then on stand until a visitor " +
-      "is served or the application changes. " +
       `At most ${visitedServicesMax} services are visited.`,
     query: {
       application: Schema.optionalKey(text(200)),
       volumes: Schema.optionalKey(text(8_000)),
       workloads: Schema.optionalKey(text(8_000)),
       visit: Schema.optionalKey(Schema.Literals(["true", "false", "front-page", "recent"])),
-      since: Schema.optionalKey(wholeNumber(0, Number.MAX_SAFE_INTEGER)),
     },
     success: named(
       "Serving",
       Schema.Struct({
         index: Count,
-        now: Count,
         state: Schema.Literals(servingStates),
         outages: Schema.Array(OutageShown),
         askedPages: Schema.optionalKey(Schema.Array(AskedPage)),

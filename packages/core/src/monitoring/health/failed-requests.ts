@@ -63,16 +63,12 @@ export function recallVisit(world: World, id: string, recent: RecentCounts, read
 }
 
 /**
- * For somebody who has waited since `waitingSince` for a service to serve. Visitors who give up are no sign of a recovery, and a front page
- * may be static. So their errors stand in for a visit that has met nobody. Three things end that:
- *
- * 1. The errors began before the wait, so the awaited act may have repaired their cause.
- * 2. A visitor has been served since.
- * 3. The service, or one that it may need, has changed since.
+ * A watch is short, visitors who give up are no sign of a recovery, and a front page may be static. So the errors that the member remembers
+ * stand in for a visit that has met nobody. They end when a visitor is served, or when the service or one that it may need changes.
  */
-export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts, waitingSince: number): Visit {
+export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts): Visit {
   if (isConclusive(visit.visitors)) return visit;
-  const counts = listRecent(id, recent).filter(({ since }) => since >= waitingSince);
+  const counts = listRecent(id, recent);
   const lastServed = counts.findIndex(({ traffic }) => traffic.errors === 0);
   const visitors = findFailures(world, id, lastServed < 0 ? counts : counts.slice(0, lastServed));
   return visitors === undefined ? visit : { visitors, frontPages: [] };
