@@ -7,7 +7,7 @@ import { withFailingRequests } from "./failing-requests.ts";
 const running = (name: string) => ({ name, fullName: `shop/${name}`, state: "running", routes: [{}] }) as unknown as ServiceShown;
 
 it("a list marks the service whose requests fail, by one request for all", async () => {
-  const outage = { id: "web", name: "shop/web", rule: "route-failing", why: "it answers its visitors with errors" };
+  const outage = { id: "web", name: "shop/web", rule: "route-failing", why: "its last visitors got errors" };
   const call = vi.fn<Api["call"]>().mockResolvedValue({ state: "down", outages: [outage] });
   const services = await withFailingRequests({ call } as unknown as Api, [running("web"), running("api")]);
   expect(services.map((service) => [shownServiceState(service), describeProblem(service)])).toEqual([

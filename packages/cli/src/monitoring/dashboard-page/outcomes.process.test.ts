@@ -1,5 +1,6 @@
 /** The dashboard says how things stand, and leaves a way on. In Chromium on a real cluster of one; the steps build on each other. */
-import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { freePort, get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { chromiumPath } from "../../delivery/deploy/testing/browser.ts";
@@ -10,8 +11,10 @@ import type { Tab } from "./testing/tab.ts";
 const clusterFile = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[members]\nentrances = false\n';
 const desk = new Desk(new Operator("local", clusterFile));
 let tab: Tab;
+let port = 0;
 
-const serving = (status: number): string =>
+/** `status` may be an expression of the request, `_`. */
+const serving = (status: number | string): string =>
   `exec node -e 'http.createServer((_, to) => to.writeHead(${status}).end()).listen(process.env.PORT, process.env.AETHER_HOST)'`;
 const small = 'cpu = 0.05\nmemory = "128MiB"';
 
@@ -46,7 +49,8 @@ const headingState = () => tab.page.locator(".heading > .status");
 describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 }, () => {
   beforeAll(async () => {
     await desk.aether(`cluster bootstrap --config ${desk.operator.file}`);
-    await desk.aether(`ingress open n1 --proxy builtin --http-port ${await freePort()} --https-port ${await freePort()}`);
+    port = await freePort();
+    await desk.aether(`ingress open n1 --proxy builtin --http-port ${port} --https-port ${await freePort()}`);
     await desk.aether(`deploy ${shop()} --wait`);
     tab = await desk.signIn();
   }, 400_000);
@@ -76,6 +80,20 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.keep("down");
     await desk.aether(`deploy ${shop()} --wait --replace`);
     await tab.sees("serves", headingState());
+  });
+
+  it("does not call a release a success whose last visitors have all failed, until one is served", async () => {
+    const visit = (path: string) => get({ port, path });
+    await tab.goTo("#/nodes");
+    await desk.aether(`deploy ${shop({ web: serving('_.url === "/order" ? 500 : 200') })} --wait`);
+    // The member must have read the entrance since the release has ended, which it does in each round.
+    await sleep(11_000);
+    for (let count = 0; count < 4; count++) await visit("/order");
+    await tab.goTo("#/applications/shop");
+    await tab.sees(/Release of web has ended, but shop does not serve now.*errors, as at \/order/);
+    await visit("/");
+    await tab.sees("Release of web has succeeded");
+    await desk.aether(`deploy ${shop()} --wait`);
   });
 
   it("leaves the verdict on a stopped application's release to the start, and leads to the log of what has failed", async () => {

@@ -153,7 +153,7 @@ export const isConclusive = ({ requests, errors }: Traffic): boolean => requests
 function describeVisitors(world: World, visitors: Traffic): string | undefined {
   if (!failsVisitors(world, visitors)) return undefined;
   const [path] = visitors.failedPaths ?? [];
-  return `it answers its visitors with errors${path === undefined ? "" : `, as at ${path}`}`;
+  return `its last visitors got errors${path === undefined ? "" : `, as at ${path}`}`;
 }
 
 function describeFrontPages(pages: readonly FrontPage[]): string | undefined {

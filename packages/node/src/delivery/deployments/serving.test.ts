@@ -80,7 +80,7 @@ describe("an application whose instances are ready", () => {
 
   it("is down if its visitors' writes fail, whatever its front page says", async () => {
     const { verdict } = await decide(await shop(), { clients: [[3, 1]] });
-    expect(verdict).toBe("down; shop/web: it answers its visitors with errors, as at /order");
+    expect(verdict).toBe("down; shop/web: its last visitors got errors, as at /order");
   });
 
   it.for([
@@ -92,7 +92,7 @@ describe("an application whose instances are ready", () => {
 
   it("does not tell a viewer which paths its visitors ask for", async () => {
     const { verdict } = await decide(await shop(), { clients: [[3, 1]], role: "viewer" });
-    expect(verdict).toBe("down; shop/web: it answers its visitors with errors");
+    expect(verdict).toBe("down; shop/web: its last visitors got errors");
   });
 
   it("serves as soon as some visitors are served, whatever its front page says", async () => {
