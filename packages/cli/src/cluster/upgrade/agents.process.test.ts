@@ -26,8 +26,8 @@ const dataDir = join(operator.clusterFolder, "agents/a1/data");
 const faultFile = join(operator.folder, "fault");
 const slowly = { timeout: 60_000, interval: 100 };
 
-/** The new agent has the fault that the file names. */
-const agentFirst = `{
+/** The new agent passes its self-test, and then has the fault that the file names. */
+const agentFirst = `if (!process.argv.includes("--help")) {
   const fault = process.getBuiltinModule("fs").readFileSync(${JSON.stringify(faultFile)}, "utf8");
   if (fault === "crashes") throw new Error("a broken agent");
   if (fault === "hangs") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100_000), process.exit(1);

@@ -42,10 +42,14 @@ export class AgentPrograms {
     const args = process.argv.slice(2);
     if (isSameRelease(id, this.installed.id)) return [...this.installed.line, ...args];
     if ((await this.folder.find(id)) === null) return null;
-    const home = this.folder.folderOf(id);
-    const daemon = join(home, "aetherd.js");
-    return [join(home, "bin/node"), ...agentNodeOptions, agentProgramBeside(daemon) ?? daemon, ...args];
+    return agentCommandLine(this.folder.folderOf(id), args);
   }
+}
+
+/** What starts the agent of the release in `folder`. */
+export function agentCommandLine(folder: string, args: readonly string[]): CommandLine {
+  const daemon = join(folder, "aetherd.js");
+  return [join(folder, "bin/node"), ...agentNodeOptions, agentProgramBeside(daemon) ?? daemon, ...args];
 }
 
 /**

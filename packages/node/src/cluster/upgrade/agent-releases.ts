@@ -30,8 +30,10 @@ export class AgentReleaseFolder implements AgentReleases {
     const { folder, running } = this.#programs;
     const { current, previous } = await this.#selection();
     await folder.keepOnly([id, running, current, previous, ...(await this.#releasesInUse())]);
-    const [{ stageBundle }, { admitSigned }] = await Promise.all([import("./staging.ts"), import("./release-trust.ts")]);
-    await stageBundle(folder, archive, id, admitSigned({ trust, running, allowOlder }));
+    const { stageBundle } = await import("./staging.ts");
+    const { testAgent } = await import("./self-test.ts");
+    const { admitSigned } = await import("./release-trust.ts");
+    await stageBundle(folder, archive, id, testAgent, admitSigned({ trust, running, allowOlder }));
   }
 
   /** The installed program and what ran here last stay the way back, signed or not. */

@@ -13,6 +13,7 @@ import type { ClientTlsOptions } from "../../base/pki/tls.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { nothingSelected, type ReleaseFolder } from "./folder.ts";
 import { admitSigned } from "./release-trust.ts";
+import { testMember } from "./self-test.ts";
 import { stageBundle } from "./staging.ts";
 import { lackOfRoom } from "./upload.ts";
 
@@ -69,7 +70,7 @@ async function fetchRelease({ folder, running, tls, log }: Follower, id: string,
     if (!answer.ok) throw new Error(answer.rejection.message);
     const archive = folder.scratch("fetched.tar.gz");
     await pipeline(answer.bytes, createWriteStream(archive));
-    await stageBundle(folder, archive, id, admit);
+    await stageBundle(folder, archive, id, testMember, admit);
   } finally {
     client.close();
     await folder.clearScratch();

@@ -14,6 +14,7 @@ import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./fo
 import { ownProgram } from "./program.ts";
 import type { AdmitRelease } from "./release-trust.ts";
 import { spareRefusal } from "./may-restart.ts";
+import { testMember } from "./self-test.ts";
 import { preserve, replaceByBundle } from "./staging.ts";
 import { isOnTrial } from "./trial-process.ts";
 import { lackOfRoom, receivePart, uploadFile, type Part } from "./upload.ts";
@@ -97,7 +98,7 @@ export class MemberReleases {
         const archive = artifact ?? upload;
         const isWhole = alreadyStaged !== null || (await hashFile(archive).catch(() => "")) === sha256;
         if (!isWhole) return reject("not_found", "the bundle has not arrived whole", "run this again: it is sent again");
-        const release = alreadyStaged ?? (await replaceByBundle(this.folder, archive, id, admit));
+        const release = alreadyStaged ?? (await replaceByBundle(this.folder, archive, id, testMember, admit));
         await this.#preserveRunning(release);
         await this.folder.keepOnly([id, this.running.id, this.#selection.current, this.#selection.previous]);
         await this.load();

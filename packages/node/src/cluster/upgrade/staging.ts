@@ -3,22 +3,20 @@ import { createReadStream } from "node:fs";
 import { copyFile, link, mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { ifMissing, syncFile, syncFolder } from "@aether/system/internal/durable-file";
-import { runProgram, unpack } from "./archive.ts";
+import { unpack } from "./archive.ts";
 import type { ReleaseFolder } from "./folder.ts";
 import { ownPlatform } from "./identify.ts";
 import { moduleFiles } from "./modules.ts";
-import { commandLineOf, type ProgramFiles } from "./program.ts";
+import type { ProgramFiles } from "./program.ts";
 import type { AdmitRelease } from "./release-trust.ts";
+import { testOwnCopy, type SelfTest } from "./self-test.ts";
 import { lackOfRoom } from "./upload.ts";
 
-const selfTestMs = 60_000;
-
 /** Like `replaceByBundle`, but a release that the folder already has is kept, and not checked again. */
-export const stageBundle: typeof replaceByBundle = async (folder, archive, id, admit) =>
-  (await folder.find(id)) ?? replaceByBundle(folder, archive, id, admit);
+export const stageBundle: typeof replaceByBundle = async (folder, archive, id, selfTest, admit) =>
+  (await folder.find(id)) ?? replaceByBundle(folder, archive, id, selfTest, admit);
 
 /**
  * Unpacks a bundle into the folder. Rejects with the reason when the archive is not this release, is refused by `admit` (the check of its
@@ -28,9 +26,10 @@ export function replaceByBundle(
   folder: ReleaseFolder,
   archive: string,
   id: string,
+  selfTest: SelfTest,
   admit?: AdmitRelease,
 ): Promise<AetherRelease> {
-  return put(folder, id, async (temporary) => {
+  return put(folder, id, selfTest, async (temporary) => {
     const full = await lackOfRoom(folder, (await stat(archive)).size);
     if (full !== null) throw new Error(full.message);
     const release = await unpack(paced(archive, join(temporary, "bin/node")), temporary);
@@ -56,7 +55,7 @@ export async function preserve(
   const held = await folder.find(release.id);
   if (held !== null) return held;
   const lender = staged === undefined ? files.root : folder.folderOf(staged.id);
-  return put(folder, release.id, async (temporary) => {
+  return put(folder, release.id, testOwnCopy, async (temporary) => {
     const node = join(temporary, "bin/node");
     await mkdir(dirname(node), { recursive: true, mode: 0o700 });
     const copyNode = () => writeFile(node, paced(files.node, node), { mode: 0o755 });
@@ -97,6 +96,7 @@ function modulesOf(root: string, lender: string): ReturnType<typeof moduleFiles>
 async function put(
   folder: ReleaseFolder,
   id: string,
+  selfTest: SelfTest,
   fill: (temporary: string) => Promise<AetherRelease>,
 ): Promise<AetherRelease> {
   const staging = folder.scratch(id);
@@ -117,14 +117,3 @@ async function put(
 }
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
-
-/** Its Node starts here, its compiled modules load, and it is what its manifest says. */
-async function selfTest(folder: string, release: AetherRelease): Promise<void> {
-  const [node, ...args] = commandLineOf(folder, release, ["--release"]);
-  const selfTestOutput = await runProgram(node, args, selfTestMs).catch((error: Error) => {
-    const cause = error.message.endsWith("EACCES") ? " (is the data folder mounted noexec?)" : "";
-    throw new Error(`${release.id} does not start on this machine: ${error.message}${cause}`);
-  });
-  const id = parseAetherRelease(selfTestOutput)?.id;
-  if (id !== release.id) throw new Error(`the program calls itself ${id ?? "nothing"}, not ${release.id}`);
-}
