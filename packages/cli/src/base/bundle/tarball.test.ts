@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 import { writeTarball } from "./tarball.ts";
 
@@ -47,6 +47,17 @@ describe("a tarball", () => {
     const one = await writeTarball(join(folder, "a.tar.gz"), files(), 1);
     const other = await writeTarball(join(folder, "b.tar.gz"), files().toReversed(), 1);
     expect(other).toEqual(one);
+  });
+
+  it("is packed in a few buffers, however large its files are", async () => {
+    const from = join(folder, "large");
+    const fileBytes = 64 << 20;
+    writeFileSync(from, Buffer.alloc(fileBytes));
+    const allocators = [vi.spyOn(Buffer, "allocUnsafe"), vi.spyOn(Buffer, "allocUnsafeSlow")];
+    onTestFinished(() => allocators.forEach((spy) => spy.mockRestore()));
+    await writeTarball(join(folder, "a.tar.gz"), [{ name: "aether/bin/node", from, executable: true }], 1);
+    const allocatedBytes = allocators.flatMap(({ mock }) => mock.calls).reduce((sum, [bytes]) => sum + bytes, 0);
+    expect(allocatedBytes).toBeLessThan(fileBytes / 2);
   });
 
   it("that cannot be made leaves nothing behind", async () => {

@@ -4,11 +4,12 @@ import { createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { promisify } from "node:util";
-import { gzip } from "node:zlib";
+import { createGzip } from "node:zlib";
 import { tarStream, type ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
+import { readParts } from "@aether/system/internal/read-parts";
 
 const pieceBytes = 2 * 1024 * 1024;
+const outputBytes = 256 * 1024;
 /** One less than Node's thread pool has, so that a command's other work with files does not queue behind the pieces. */
 const piecesAtOnce = 3;
 
@@ -36,7 +37,7 @@ export async function writeTarball(
   });
   const sorted = files.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   try {
-    await pipeline(compress(tarStream(sorted), level), count, createWriteStream(temporary));
+    await pipeline(compress(tarStream(sorted, readParts), level), count, createWriteStream(temporary));
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
@@ -46,28 +47,36 @@ export async function writeTarball(
 }
 
 /** A gzip file may be a series of members (RFC 1952, 2.2). Each piece becomes one, so that several cores share the work. */
-async function* compress(chunks: AsyncIterable<Buffer>, level: number): AsyncGenerator<Buffer> {
-  const underWay: Promise<Buffer>[] = [];
+async function* compress(chunks: AsyncIterable<Uint8Array>, level: number): AsyncGenerator<Buffer> {
+  const underWay: Promise<Buffer[]>[] = [];
   for await (const piece of cutIntoPieces(chunks)) {
-    underWay.push(promisify(gzip)(piece, { level, chunkSize: pieceBytes }));
-    if (underWay.length === piecesAtOnce) yield await underWay.shift()!;
+    const member = createGzip({ level, chunkSize: outputBytes }).end(piece);
+    underWay.push(member.toArray());
+    if (underWay.length === piecesAtOnce) yield* await underWay.shift()!;
   }
-  yield* await Promise.all(underWay);
+  for (const member of await Promise.all(underWay)) yield* member;
 }
 
-/** The cuts depend on the bytes alone, and not on how they were read. */
-async function* cutIntoPieces(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let held: Buffer[] = [];
-  let heldBytes = 0;
-  for await (const chunk of chunks) {
-    held.push(chunk);
-    heldBytes += chunk.length;
-    while (heldBytes >= pieceBytes) {
-      const joined = Buffer.concat(held);
-      yield joined.subarray(0, pieceBytes);
-      held = [joined.subarray(pieceBytes)];
-      heldBytes -= pieceBytes;
+/**
+ * The cuts depend on the bytes alone, and not on how they were read. The pieces take turns in `piecesAtOnce` buffers, so each is valid only
+ * until that many more are asked for. Collecting a new buffer for each would take a third of the CPU time.
+ */
+async function* cutIntoPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
+  const buffers = Array.from({ length: piecesAtOnce }, () => Buffer.allocUnsafe(pieceBytes));
+  let piece = buffers.shift()!;
+  let filledBytes = 0;
+  for await (let rest of chunks) {
+    while (rest.length > 0) {
+      const part = rest.subarray(0, pieceBytes - filledBytes);
+      piece.set(part, filledBytes);
+      filledBytes += part.length;
+      rest = rest.subarray(part.length);
+      if (filledBytes < pieceBytes) break;
+      yield piece;
+      buffers.push(piece);
+      piece = buffers.shift()!;
+      filledBytes = 0;
     }
   }
-  if (heldBytes > 0) yield Buffer.concat(held);
+  if (filledBytes > 0) yield piece.subarray(0, filledBytes);
 }

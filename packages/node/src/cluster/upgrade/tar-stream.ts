@@ -14,14 +14,17 @@ const block = 512;
 /** 2020-01-01: tar warns of times before it was invented. */
 const mtimeS = 1_577_836_800;
 
-export async function* tarStream(files: readonly ArchiveFile[]): AsyncGenerator<Buffer> {
+const readFresh = (path: string): AsyncIterable<Uint8Array> => createReadStream(path, { highWaterMark: 1 << 20 });
+
+/** `read` may use one buffer for all parts of a file, if the caller is done with each chunk before it asks for the next. */
+export async function* tarStream(files: readonly ArchiveFile[], read = readFresh): AsyncGenerator<Uint8Array> {
   for (const { name, from, executable } of files) {
     const size = typeof from === "string" ? (await stat(from)).size : from.length;
     yield header(name, size, executable ? 0o755 : 0o644);
     let sent = 0;
-    for await (const chunk of typeof from === "string" ? createReadStream(from, { highWaterMark: 1 << 20 }) : [from]) {
-      sent += (chunk as Buffer).length;
-      yield chunk as Buffer;
+    for await (const chunk of typeof from === "string" ? read(from) : [from]) {
+      sent += chunk.length;
+      yield chunk;
     }
     if (sent !== size) throw new Error(`${name} changed while it was packed`);
     yield Buffer.alloc((block - (size % block)) % block);

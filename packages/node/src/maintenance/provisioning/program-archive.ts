@@ -25,7 +25,7 @@ export async function digestOwnProgram(): Promise<string | null> {
   return files === null ? null : digestProgram(files.root);
 }
 
-export async function* packProgram(folder: string): AsyncGenerator<Buffer> {
+export async function* packProgram(folder: string): AsyncGenerator<Uint8Array> {
   const files: ArchiveFile[] = [];
   for (const name of (await readdir(folder, { recursive: true })).toSorted()) {
     const from = join(folder, name);
