@@ -105,13 +105,23 @@ export class Bucket {
 
   /** The objects whose paths begin with `prefix`. */
   async *list(prefix: string): AsyncGenerator<ListedObject> {
-    const url = new URL(this.#root);
-    url.searchParams.set("list-type", "2");
-    url.searchParams.set("prefix", this.#prefix + prefix);
-    for (;;) {
-      const page = await this.#readPage(url);
+    for await (const page of this.#listPages({ prefix: this.#prefix + prefix }))
       for (const object of page.children("Contents"))
         yield { path: object.childText("Key").slice(this.#prefix.length), bytes: Number(object.childText("Size")) };
+  }
+
+  /** The names of the folders directly below the address. */
+  async *listFolders(): AsyncGenerator<string> {
+    for await (const page of this.#listPages({ prefix: this.#prefix, delimiter: "/" }))
+      for (const folder of page.children("CommonPrefixes")) yield folder.childText("Prefix").slice(this.#prefix.length, -1);
+  }
+
+  async *#listPages(query: Readonly<Record<string, string>>): AsyncGenerator<XmlNode> {
+    const url = new URL(this.#root);
+    url.search = new URLSearchParams({ "list-type": "2", ...query }).toString();
+    for (;;) {
+      const page = await this.#readPage(url);
+      yield page;
       if (page.childText("IsTruncated") !== "true") return;
       const token = page.childText("NextContinuationToken");
       if (token === "") throw new BucketRefusal("the rest of a list", 200, "");

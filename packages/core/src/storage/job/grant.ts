@@ -10,7 +10,7 @@ import type { SecretReference } from "../../config/references.ts";
 import type { World } from "../../kernel/world.ts";
 import type { LogTerms } from "../database/events.ts";
 import { databases } from "../database/state.ts";
-import { repositoryKeyPath } from "./repository-names.ts";
+import { findOpened, repositoryKeyPath, repositoryOfKeyPath } from "./repository-names.ts";
 import { defaultPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 /**
@@ -56,7 +56,7 @@ export interface StorageGrant {
  * What the node's jobs and logs may have to reach the repositories below the cluster's address, by the reference that it asks for. A whole path would
  * be too much, because the storage's keys and the operator's password may be fields of one secret.
  */
-export function listStorageGrants(world: World, agent: string): ReadonlyMap<string, StorageGrant> {
+export function listStorageGrants(world: World, agent: string, askedPaths: readonly string[]): ReadonlyMap<string, StorageGrant> {
   const grants = new Map<string, StorageGrant>();
   const ofJobs = listRepositoryJobs(world, agent).map(({ order }) => ({
     repository: order?.policy.repository,
@@ -65,7 +65,12 @@ export function listStorageGrants(world: World, agent: string): ReadonlyMap<stri
   const ofLogs = listLogTerms(world, agent).map(({ repository, own }) => ({ repository, opened: own ? [own] : [] }));
   for (const { repository, opened } of [...ofJobs, ...ofLogs]) {
     const { accessKey = "", secretKey = "", sshKey = "" } = repository ?? {};
-    for (const { name, keysFrom, password = "" } of opened) {
+    // An order does not name the generations that only its node has found.
+    const asked = askedPaths.map(repositoryOfKeyPath).flatMap((name) => {
+      const entry = findOpened(opened, name);
+      return entry === undefined ? [] : { ...entry, name };
+    });
+    for (const { name, keysFrom, password = "" } of [...opened, ...asked]) {
       for (const secret of referencesIn([accessKey, secretKey, sshKey, password], null))
         grants.set(referenceText(secret), { secret });
       for (const text of keysFrom)

@@ -26,6 +26,25 @@ export function parseRepositoryName(text: string): { readonly owner: RepositoryO
   return { owner: { tenant, kind: kind === "app" ? kind : "workload", name }, generation: Number(generation) };
 }
 
+/** A node can ask for the key of each generation, so there is a last one. */
+const generationMax = 10_000;
+
+/** Whether `name`, which may be any text, is that of one of the owner's repositories. */
+export function isGenerationOf(owner: RepositoryOwner, name: string): boolean {
+  const { generation } = parseRepositoryName(name);
+  return generation >= 1 && generation <= generationMax && name === formatRepositoryName(owner, generation);
+}
+
+/** The entry of an order that gives the keys of this repository. Its own entry goes before one that stands for all generations. */
+export function findOpened<Entry extends { readonly name: string; readonly withAllGenerations?: boolean }>(
+  opened: readonly Entry[],
+  name: string,
+): Entry | undefined {
+  const standsFor = (each: Entry): boolean =>
+    each.withAllGenerations === true && isGenerationOf(parseRepositoryName(each.name).owner, name);
+  return opened.find((each) => each.name === name) ?? opened.find(standsFor);
+}
+
 export const locateRepository = (address: string, name: string): string =>
   name === sharedRepository ? address : `${address.replace(/\/+$/, "")}/${name}`;
 
@@ -34,3 +53,5 @@ export const repositoryOf = (backup: { readonly repository?: string }): string =
 /** What a node asks a member for, in place of a secret's path. `password` is a reference to a secret. */
 export const repositoryKeyPath = (name: string, password: string): string =>
   `aether-repository/${name}/${digestOfVolume(password)}`;
+
+export const repositoryOfKeyPath = (path: string): string => path.split("/")[1] ?? "";

@@ -228,8 +228,8 @@ export const JobRepository = Schema.Struct({
   keysFrom: listOf(SecretReference, 2),
   /** The node gets this password itself. Only the shared repository needs one. */
   password: optional(SecretReference),
-  /** It is tried only if the guess before it exists. */
-  isGuess: optional(Schema.Boolean),
+  /** The job also opens each other generation of its owner that the address has, with keys from the same passwords. */
+  withAllGenerations: optional(Schema.Boolean),
 });
 export type JobRepository = typeof JobRepository.Type;
 
@@ -369,7 +369,7 @@ export const Outcome = Schema.Struct({
   missedSets: optional(listOf(SetId, backupsListedMax)),
   /** Of a list: there is no repository at the location. */
   isRepositoryMissing: optional(Schema.Literal(true)),
-  /** Of a list: those of the order's repositories that exist. Feature level 9. */
+  /** Of a list: the repositories that it has opened. Feature level 9. */
   repositories: optional(listOf(RepositoryName, jobRepositoriesMax)),
   /** Of a backup whose order has `probesShared`. Feature level 9. */
   isSharedMissing: optional(Schema.Literal(true)),

@@ -72,6 +72,19 @@ describe("a node", () => {
     expect(await mayHave(site, "backup/password")).toEqual([false]);
   });
 
+  it("may open any generation of the owner in an operator's list, and is believed about no other owner's", async () => {
+    const site = await open();
+    const others = ["app.bank.2", "app.shop-b", "tenant.acme.app.shop.2", "workload.shop.2", "app.shop.02", "app.shop.10001"];
+    const paths = ["app.shop.40", ...others].map((name) => repositoryKeyPath(name, password));
+    const list = await site.request(shop, { kind: "list", from: shop });
+    expect(await mayHave(site, ...paths)).toEqual([true, ...others.map(() => false)]);
+    await report(site, list.id, { outcome: { backups: [], repositories: ["app.shop.40", ...others] } });
+    expect(Array.from(site.world.all(backupRepositories), ({ id }) => id)).toEqual(["app.shop.40"]);
+
+    expect(namesOf(await site.request(shop, { kind: "backup" }))).toEqual(["app.shop.40"]);
+    expect(await mayHave(site, repositoryKeyPath("app.shop.39", password))).toEqual([false]);
+  });
+
   it("that misses the repository of the last backup empties no catalog", async () => {
     const site = await open();
     await backUp(site, shop, "00000001");

@@ -98,7 +98,8 @@ export function answerer({ secrets, store, gateway, clusterId, clock, known }: S
     const granted = new Set(secretGrants.flatMap((grant) => grant.pathsFor(world, agent.name)));
     const allowed = references.filter(({ path }) => granted.has(path));
     const values = await secrets.forAgent(allowed);
-    const ofStorage = listStorageGrants(world, agent.name);
+    const askedPaths = references.map(({ path }) => path);
+    const ofStorage = listStorageGrants(world, agent.name, askedPaths);
     // The agent's view is behind, and will tell it to stop.
     const refusal = (path: string) => ({ fault: `nothing on node ${agent.name} names the secret ${path}`, isOutage: true });
     const answerOne = async (reference: SecretReference): Promise<FetchedSecret> => {

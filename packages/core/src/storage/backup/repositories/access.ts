@@ -45,8 +45,11 @@ import {
   usesClusterStorage,
 } from "../../repository/state.ts";
 
-/** So many generations after the known ones are tried by an operator's search. */
-const guessesMax = 8;
+interface Choice {
+  readonly names: readonly string[];
+  /** The first generation of an owner, which stands for all that the node finds at the address. */
+  readonly withAllGenerations?: string;
+}
 
 export const isInClusterStorage = (world: World, { volume, task }: VolumeJobRow): boolean =>
   usesClusterStorage(world, findPolicySpec(world, volume, task));
@@ -60,17 +63,18 @@ export function storageTerms(
   if (!isInClusterStorage(world, job) || !agentSupports(world, terms.node, "ownRepositories")) return {};
   if (!usesRepository(job.task) && terms.timeline === undefined) return {};
   const notesIn = terms.timeline && findPlaceOfNote(world, job);
-  const { names, guesses = [] } = chooseRepositories(world, job, terms.policy.keep, terms.keptSets);
-  const opened = [...new Set([...names.slice(0, jobRepositoriesMax - guessesMax - 1), ...(notesIn ? [notesIn] : [])])];
+  const { names, withAllGenerations } = chooseRepositories(world, job, terms.policy.keep, terms.keptSets);
+  const further = [notesIn, withAllGenerations].filter((name) => name !== undefined);
+  const opened = [...new Set([...names.slice(0, jobRepositoriesMax - further.length), ...further])];
   const witness = findWitness(world, job);
   // Each disk is judged by itself, or an old disk's backups would hold back the schedule of a machine that has got a new one.
   const unseenVolumes = disksOf(job).filter((volume) => hasUnseenBackups(world, { ...job, volume }, opened));
   const unsearchedVolumes = job.task.kind === "backup" ? disksOf(job).filter((disk) => isSharedUnsearched(world, disk)) : [];
   const storage = {
-    repositories: [
-      ...opened.map((name) => describeKeys(world, name, job.rekeys !== undefined)),
-      ...guesses.map((name) => ({ ...describeKeys(world, name, false), isGuess: true })),
-    ],
+    repositories: opened.map((name) => ({
+      ...describeKeys(world, name, job.rekeys !== undefined),
+      ...(name === withAllGenerations && { withAllGenerations: true }),
+    })),
     ...(notesIn !== undefined && { notesIn }),
     ...(witness !== undefined && { witness }),
     ...(job.rekeys !== undefined && { rekeys: true }),
@@ -92,7 +96,7 @@ export function chooseRepositories(
   job: VolumeJobRow,
   rules: BackupPolicy["keep"],
   keptSets: readonly string[] = [],
-): { readonly names: readonly string[]; readonly guesses?: readonly string[] } {
+): Choice {
   const { volume, task, rekeys } = job;
   const own = findOwnRepository(world, volume) ?? [];
   if (rekeys !== undefined) return { names: [rekeys] };
@@ -120,7 +124,7 @@ function listDue(world: World, job: VolumeJobRow, rules: BackupPolicy["keep"], k
   return listUnkept(counted, rules, counted.at(-1)?.at ?? 0).filter(({ set }) => !keptSets.includes(set?.id ?? ""));
 }
 
-function search(world: World, job: VolumeJobRow): { readonly names: readonly string[]; readonly guesses: readonly string[] } {
+function search(world: World, job: VolumeJobRow): Choice {
   const source = sourceOf(job);
   const owner = findSourceOwner(world, job);
   const generations = listGenerations(world, owner);
@@ -128,11 +132,8 @@ function search(world: World, job: VolumeJobRow): { readonly names: readonly str
   const related = [...listUsed(world, job), ...generations, ...listKeptUnderName(world, job)];
   const candidates = [own, ...(needsShared(world, job) ? [sharedRepository] : []), ...related].flat();
   const names = [...new Set(candidates)].filter((name) => mayOpen(world, job, name));
-  if (job.isByOperator !== true) return { names, guesses: [] };
-  // A new cluster has no records, and finds the generations by trying one after the other.
-  const known = generations[0] === undefined ? 0 : parseRepositoryName(generations[0]).generation;
-  const next = Array.from({ length: guessesMax }, (_unused, offset) => formatRepositoryName(owner, known + 1 + offset));
-  return { names, guesses: next.filter((name) => !names.includes(name)) };
+  // A cluster that has lost its state has no records of some generations.
+  return job.isByOperator === true ? { names, withAllGenerations: formatRepositoryName(owner) } : { names };
 }
 
 /** The shared repository may need the operator's password. So it is searched only once for a volume that has no backup there. */

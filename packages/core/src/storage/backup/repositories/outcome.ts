@@ -12,14 +12,14 @@ import type { Backup, Outcome } from "../../job/shapes.ts";
 import { volumesOfJob, type VolumeJobRow } from "../../job/state.ts";
 import { isInClusterStorage, findNamedBackup, sourceOf } from "./access.ts";
 import { BackupRepositoryRecorded, type RepositoryRecord } from "../../repository/events.ts";
-import { locateRepository, repositoryOf, sharedRepository } from "../../job/repository-names.ts";
+import { findOpened, locateRepository, repositoryOf, sharedRepository } from "../../job/repository-names.ts";
 import { findClusterStorage, findRecord } from "../../repository/state.ts";
 import { nameOfVolume } from "../../../workloads/names/resolve.ts";
 
 /** Whether the job could see the backup. */
 export function isOpenedBy({ order }: VolumeJobRow, backup: Backup): boolean {
-  const names = order?.storage?.repositories.map(({ name }) => name) ?? [sharedRepository];
-  return names.includes(repositoryOf(backup));
+  const name = repositoryOf(backup);
+  return order?.storage === undefined ? name === sharedRepository : findOpened(order.storage.repositories, name) !== undefined;
 }
 
 /** Why a list fails that has not found the repository of the volume's last backup. Its storage may only be away, so the catalog stays. */
@@ -94,7 +94,7 @@ export function recordRepositories(world: World, job: VolumeJobRow, outcome: Out
     const name = sourceOf(job) === job.volume ? findNamedBackup(world, job)?.repository : undefined;
     return name === undefined || findRecord(world, name) === undefined ? [] : record(name, inherit);
   }
-  const found = storage.repositories.map(({ name }) => name).filter((name) => outcome.repositories?.includes(name));
+  const found = [...new Set(outcome.repositories)].filter((name) => findOpened(storage.repositories, name) !== undefined);
   return found.flatMap((name) => record(name, () => ({})));
 }
 

@@ -22,7 +22,7 @@ import { volumeJobs } from "../../job/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { BackupRepositoryRecorded, BackupRepositoryRekeyBegun, type RepositoryRecord } from "../../repository/events.ts";
-import { parseRepositoryName, sharedRepository, type RepositoryOwner } from "../../job/repository-names.ts";
+import { findOpened, parseRepositoryName, sharedRepository, type RepositoryOwner } from "../../job/repository-names.ts";
 import {
   backupRepositories,
   findClusterStorage,
@@ -107,7 +107,7 @@ function mustWait(world: World, name: string): boolean {
   return world.by(volumeJobs, "open", "yes").some(({ row }) => {
     if (row.node !== null && !isResponding(world, row.node)) return false;
     if (row.rekeys !== undefined) return row.node !== null || row.rekeys === name;
-    return row.order?.storage?.repositories.some((each) => each.name === name) === true;
+    return findOpened(row.order?.storage?.repositories ?? [], name) !== undefined;
   });
 }
 

@@ -23,6 +23,7 @@ import { volumesOf } from "./machine-tags.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { backupsFor } from "./ownership.ts";
 import { canReadInPasses, entranceOf } from "./passes.ts";
+import { isMarkedInOtherGeneration } from "./repositories/markers.ts";
 import { prepareRepository } from "./repositories/prepare.ts";
 import type { Stored } from "./restic-output.ts";
 import type { Restic } from "./restic.ts";
@@ -80,13 +81,14 @@ export async function refuseOverEarlier(job: Job, stored: readonly Stored[], vol
   throw new JobFault({ faultKind, message });
 }
 
-/** Any snapshot in a repository to which the node has no key may be of an earlier volume, until a list has searched it. */
-async function findUnreadFault({ order: { storage }, repositories }: Job, volume: string): Promise<FaultKind | undefined> {
+/** The node has no key to the other repositories. Any snapshot in the shared one may be of an earlier volume, until a list has searched it. */
+async function findUnreadFault(job: Job, volume: string): Promise<FaultKind | undefined> {
+  const { storage } = job.order;
   if (storage === undefined) return undefined;
-  // The leader's search would not end this wait, because only an operator's list finds later generations.
-  if (await repositories.hasLaterSnapshots()) return "earlier-backups";
+  // The leader's search would not end this wait, because only an operator's list opens other generations.
+  if (await isMarkedInOtherGeneration(job, volume)) return "earlier-backups";
   const isUnsearched = storage.unsearchedVolumes?.includes(volume) === true;
-  return isUnsearched && (await repositories.hasSnapshots(sharedRepository)) ? "unread-backups" : undefined;
+  return isUnsearched && (await job.repositories.hasSnapshots(sharedRepository)) ? "unread-backups" : undefined;
 }
 
 /**

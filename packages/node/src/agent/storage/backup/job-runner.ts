@@ -37,6 +37,7 @@ import { fitIntoFrame } from "./outcome-size.ts";
 import { noteKeptData, refuseSwapWithoutRoom, refuseSwapWithoutUndo } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { changePassword } from "./repositories/keys.ts";
+import { markBackedUpVolumes } from "./repositories/markers.ts";
 import { Repositories } from "./repositories/repositories.ts";
 import { read } from "./read.ts";
 import { ReaderSlot } from "./reader.ts";
@@ -191,7 +192,8 @@ export class JobRunner {
         await (await job.driver()).deleteSnapshot(job.order.volume, backupSnapshot);
       job.signal.throwIfAborted();
       await this.#save({});
-      await (job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job));
+      // A job that fails in its second hook has made a backup too.
+      await (job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job)).finally(() => markBackedUpVolumes(job));
       // The data is replaced, also if the repository takes no note. The job's row and the next backup say the same.
       await noteRestore(job).catch((error: unknown) =>
         this.#ports.log.warn("restore-not-noted", { job: this.#id, why: reasonOf(error) }),

@@ -41,7 +41,7 @@ async function awaitJob(site: ClusterStorage) {
 async function awaitBackup(site: ClusterStorage): Promise<Job> {
   const { id, row } = await awaitJob(site);
   expect([row.task.kind, row.vm?.disks]).toEqual(["backup", [oldDisk, newDisk]]);
-  const repositories = { hasSnapshots: async () => true, hasLaterSnapshots: async () => false };
+  const repositories = { hasSnapshots: async () => true, listOtherGenerations: async () => [] };
   return { id, order: volumeJobView.render(row, 9, site.world, id), repositories, outcome: {} } as unknown as Job;
 }
 

@@ -1,5 +1,12 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
-import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import {
+  allDisksOf,
+  backupsListedMax,
+  isAllDisks,
+  jobRepositoriesMax,
+  othersMax,
+  volumeIdPattern,
+} from "@aether/core/internal/storage/job/limits";
 import { listUnkept, withRecentBackups } from "@aether/core/internal/storage/backup/keep-rules";
 import { repositoryOf } from "@aether/core/internal/storage/job/repository-names";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
@@ -17,7 +24,7 @@ export async function list(job: Job, from: string): Promise<void> {
   const { tenant, storage } = job.order;
   job.reportProgress({ step: "reading the repository" });
   const { all, found } = await job.repositories.list();
-  if (storage !== undefined) job.outcome.repositories = found;
+  if (storage !== undefined) job.outcome.repositories = found.slice(0, jobRepositoriesMax);
   // An application that has never had a backup has no repository, although the storage is there.
   const isMissing = found.length === 0 && !(storage?.witness !== undefined && (await job.repositories.exists(storage.witness)));
   // Only a cluster that names owners knows this field.

@@ -26,7 +26,16 @@ export async function openBucketFiles({ repository, secret, signal }: FilesSetti
     for await (const { path, bytes } of bucket.list(`${folder}/`)) files.push({ name: path.slice(folder.length + 1), bytes });
     return files;
   }
+  async function listFolders(): Promise<readonly string[]> {
+    try {
+      return await Array.fromAsync(bucket.listFolders());
+    } catch (error) {
+      // `restic init` makes the bucket.
+      return error instanceof BucketRefusal && error.code === "NoSuchBucket" ? [] : explainRefusal(error);
+    }
+  }
   return {
+    listFolders,
     put: (path, localFile) => put(path, localFile).catch(explainRefusal),
     list: (folder) => list(folder).catch(explainRefusal),
     download: (folder, files, localFolder) =>

@@ -1,12 +1,12 @@
 /**
- * Files in a repository that restic has no command for: key files, and the logs of databases. Child processes do the work on a folder,
- * because a mount may hang. Paths are below the repository, and have only letters, digits and `_./-`.
+ * Files in a repository that restic has no command for: key files, markers of volumes, and the logs of databases. Child processes do the
+ * work on a folder, because a mount may hang. Paths are below the repository, and have only letters, digits and `_./-`.
  */
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, normalize } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import { runTool, tolerateIf, type ToolOptions } from "../../../workloads/runtime/tool.ts";
+import { runTool, tolerateIf, ToolError, type ToolOptions } from "../../../workloads/runtime/tool.ts";
 import type { ResticSetting } from "../restic.ts";
 import { prepareSsh } from "../ssh.ts";
 import { explainSilentStore, JobFault } from "../job-fault.ts";
@@ -23,6 +23,8 @@ export interface RepositoryFiles {
   put(path: string, localFile: string): Promise<void>;
   /** Empty if the folder is missing. */
   list(folder: string): Promise<readonly ListedFile[]>;
+  /** The names of the folders at the location, and perhaps of files. It need not be a repository. Empty if it is missing. */
+  listFolders(): Promise<readonly string[]>;
   /** The files keep their names. */
   download(folder: string, files: readonly ListedFile[], localFolder: string): Promise<void>;
   /** A missing file is no fault. */
@@ -59,6 +61,7 @@ function openFolderFiles(setting: FilesSetting): RepositoryFiles {
       await operate(["put", path, localFile, makeDraftPath(path)], (await stat(localFile)).size);
     },
     list: async (folder) => parseListing(await operate(["list", folder]), /^(?<bytes>\d+) (?<name>\S+)$/gm),
+    listFolders: async () => (await operate(["folders"])).split("\n"),
     async download(folder, files, localFolder) {
       const names = files.map(({ name }) => name);
       await operate(["download", folder, localFolder], sumBytes(files), names);
@@ -71,11 +74,15 @@ async function openSftpFiles(setting: FilesSetting): Promise<RepositoryFiles> {
   const { repository, secret, runFolder } = setting;
   const { sftpWords, folder: top } = await prepareSsh(repository, await secret(repository.sshKey ?? ""), runFolder);
   /** sftp stops at a command that fails, unless that begins with a hyphen. On SIGTERM it ends its ssh too. */
-  function send(commands: readonly string[], bytes = 0): Promise<string> {
-    const input = [`cd "${top}"`, "ls config", ...commands, ""].join("\n");
+  function sendAtTop(commands: readonly string[], bytes = 0): Promise<string> {
+    const input = [`cd "${top}"`, ...commands, ""].join("\n");
     return inTime(setting, bytes, (options) => runTool("sftp", sftpWords, { ...options, input, killSignal: "SIGTERM" }));
   }
-  const isMissing = async (folder: string) => !(await send([`-ls -1 ${dirname(folder)}`])).split("\n").includes(folder);
+  const send = (commands: readonly string[], bytes = 0): Promise<string> => sendAtTop(["ls config", ...commands], bytes);
+  async function isMissing(folder: string): Promise<boolean> {
+    const siblings = (await send([`-ls -1 ${dirname(folder)}`])).split("\n");
+    return !siblings.some((path) => normalize(path) === folder);
+  }
   return {
     async put(path, localFile) {
       const draft = makeDraftPath(path);
@@ -85,6 +92,15 @@ async function openSftpFiles(setting: FilesSetting): Promise<RepositoryFiles> {
     async list(folder) {
       const text = await send([`cd ${folder}`, "ls -ln"]).catch(tolerateIf(() => isMissing(folder)));
       return parseListing(text ?? "", /^-\S+ +\S+ +\S+ +\S+ +(?<bytes>\d+) .* (?<name>\S+)$/gm);
+    },
+    async listFolders() {
+      try {
+        return (await sendAtTop(["ls -1"])).split("\n");
+      } catch (error) {
+        // sftp has one exit status for all faults, but words the server's code for a missing file itself.
+        if (error instanceof ToolError && error.message.includes("No such file or directory")) return [];
+        throw error;
+      }
     },
     async download(folder, files, localFolder) {
       await send([`lcd "${localFolder}"`, ...files.map(({ name }) => `get ${folder}/${name}`)], sumBytes(files));

@@ -1,6 +1,10 @@
 # Does one thing of files.ts in the repository $0. The names for `download` and `remove` come on standard input.
 set -eu
 umask 077
+if [ "$1" = folders ]; then
+  if [ -e "$0" ]; then ls -1 "$0/"; fi
+  exit
+fi
 # Nothing must be written into a mount point on which nothing is mounted.
 if [ ! -e "$0/config" ]; then
   echo "there is no repository at $0; is its storage mounted?" >&2

@@ -5,11 +5,11 @@
 import { randomUUID } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { jobRepositoriesMax } from "@aether/core/internal/storage/job/limits";
 import type { JobRepository } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import {
-  formatRepositoryName,
+  findOpened,
+  isGenerationOf,
   locateRepository,
   parseRepositoryName,
   repositoryOf,
@@ -17,7 +17,7 @@ import {
 } from "@aether/core/internal/storage/job/repository-names";
 import type { Stored } from "../restic-output.ts";
 import { isWrongPassword, lacksRepository, Restic, type ResticSetting } from "../restic.ts";
-import { openFiles } from "./files.ts";
+import { openFiles, type ListedFile } from "./files.ts";
 import { nodePasswordOf } from "./key-file.ts";
 
 export interface RepositoryPorts extends Omit<ResticSetting, "repository" | "passwords" | "runFolder"> {
@@ -59,7 +59,7 @@ export class Repositories {
 
   /** `signal` ends its commands too. */
   async open(signal = this.#ports.signal, name = this.#current): Promise<Restic> {
-    const { keysFrom = [], password } = this.#all.find((each) => each.name === name) ?? {};
+    const { keysFrom = [], password } = findOpened(this.#all, name) ?? {};
     const passwords = [];
     for (const reference of keysFrom) passwords.push(nodePasswordOf(await this.#ports.fetchKey(name, reference)));
     if (password !== undefined) passwords.push(await this.#ports.secret(password));
@@ -96,31 +96,39 @@ export class Repositories {
 
   /** It needs no key either: each of restic's snapshots is a file. */
   async hasSnapshots(name: string): Promise<boolean> {
-    if (!(await this.exists(name))) return false;
-    const files = await openFiles(this.#settingOf(name));
-    return (await files.list("snapshots")).length > 0;
+    return (await this.listFiles("snapshots", name)).length > 0;
   }
 
-  /** For a backup's job, which works in the newest generation that the cluster knows of. A lost cluster may have made further ones. */
-  async hasLaterSnapshots(): Promise<boolean> {
-    const { owner, generation } = parseRepositoryName(this.#current);
-    for (let step = 1; step <= jobRepositoriesMax; step++) {
-      const name = formatRepositoryName(owner, generation + step);
-      if (!(await this.exists(name))) break;
-      if (await this.hasSnapshots(name)) return true;
+  /** It needs no key. Empty if the repository or the folder is missing. */
+  async listFiles(folder: string, name = this.#current): Promise<readonly ListedFile[]> {
+    try {
+      return await (await openFiles(this.#settingOf(name))).list(folder);
+    } catch (error) {
+      if (await this.exists(name)) throw error;
+      return [];
     }
-    return false;
   }
 
-  /** The backups of all of them as one series, oldest first, and the names of those that exist. */
+  /** The folders at the address that are named as further generations of this one's owner, the newest first. It needs no key. */
+  async listOtherGenerations(name = this.#current): Promise<readonly string[]> {
+    const { owner } = parseRepositoryName(name);
+    const folders = await (await openFiles(this.#settingOf(sharedRepository))).listFolders();
+    return folders
+      .filter((folder) => folder !== name && isGenerationOf(owner, folder))
+      .toSorted((a, b) => parseRepositoryName(b).generation - parseRepositoryName(a).generation);
+  }
+
+  /** The backups of all of them as one series, oldest first, and the names of those that exist, the order's own first. */
   async list(): Promise<{ readonly all: readonly Stored[]; readonly found: readonly string[] }> {
     const all: Stored[] = [];
     const found: string[] = [];
-    for (const { name, isGuess, password } of this.#all) {
+    const searched = this.#all.find(({ withAllGenerations }) => withAllGenerations === true);
+    const generations = searched === undefined ? [] : await this.listOtherGenerations(searched.name);
+    for (const name of new Set([...this.names, ...generations])) {
+      const password = findOpened(this.#all, name)?.password;
       // The node does not ask for the operator's password in vain.
       const isMissing = this.#order.storage !== undefined && password !== undefined && !(await this.exists(name));
       const stored = isMissing ? null : await this.#listOrNull(name);
-      if (stored === null && isGuess === true) break;
       if (stored === null) continue;
       found.push(name);
       all.push(...stored.map((each) => (name === sharedRepository ? each : { ...each, repository: name })));
