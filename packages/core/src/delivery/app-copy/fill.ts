@@ -7,11 +7,11 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { request } from "../../storage/backup/request.ts";
-import { cancellation, jobId, jobsOf } from "../../storage/backup/review.ts";
+import { cancellation, jobId } from "../../storage/backup/review.ts";
 import { requestJob, setIdOf } from "../../storage/backup/sets/jobs.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
 import { VolumeJobCancelOrdered } from "../../storage/job/events.ts";
-import { faultKindOf, isOpen, volumeJobs, type VolumeJob } from "../../storage/job/state.ts";
+import { faultKindOf, isOpen, jobsOf, volumeJobs, type VolumeJob } from "../../storage/job/state.ts";
 import type { CopySource, Filling } from "./events.ts";
 import type { AppCopy } from "./state.ts";
 

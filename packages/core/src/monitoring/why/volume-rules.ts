@@ -1,7 +1,7 @@
 /** What can be wrong with a volume. */
 import { AgentReported } from "../../cluster/agent/events.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
-import { volumeJobs } from "../../storage/job/state.ts";
+import { jobsOf, volumeJobs } from "../../storage/job/state.ts";
 import { isStoreStep, parseLockHost } from "../../storage/job/waits.ts";
 import { VolumeDeletionOrdered } from "../../storage/volume/events.ts";
 import { fullnessOf } from "../../storage/volume/fullness.ts";
@@ -139,10 +139,7 @@ export const lackingCopy: Rule<Volume> = (volume, inquiry) => {
 
 /** The newest job of some kind, such as a backup, has failed. */
 export const failedJob: Rule<Volume> = ({ id }, inquiry) => {
-  const ended = inquiry.world
-    .by(volumeJobs, "volume", id)
-    .filter(({ row }) => row.state === "failed" || row.state === "succeeded")
-    .toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+  const ended = jobsOf(inquiry.world, id).filter(({ row }) => row.state === "failed" || row.state === "succeeded");
   const newestOfKinds = new Map(ended.map((job) => [job.row.task.kind, job]));
   const failed = [...newestOfKinds.values()].findLast(({ row }) => row.state === "failed");
   if (failed === undefined) return undefined;

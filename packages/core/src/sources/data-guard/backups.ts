@@ -6,7 +6,7 @@ import { theCluster } from "../../cluster/cluster/state.ts";
 import { volumeBackupIn } from "../../config/volume-backup-section.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
-import { jobsOf } from "../../storage/backup/review.ts";
+import { jobsOf } from "../../storage/job/state.ts";
 import { explainShorterRetention, explainShorterWindow, type Retention } from "../../storage/backup/shorter-retention.ts";
 import { catalogOf, catalogs } from "../../storage/backup/state.ts";
 import { restoreWindowMsOf } from "../../storage/database/window.ts";

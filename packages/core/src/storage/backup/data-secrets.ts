@@ -19,7 +19,7 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { Terms } from "../job/events.ts";
 import { carriedSecretsMax } from "../job/limits.ts";
 import type { Outcome, SecretOutcome } from "../job/shapes.ts";
-import { type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } from "../job/state.ts";
+import { jobsOf, type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } from "../job/state.ts";
 import { scopeOfVolume, isCovered, listMembers } from "./sets/scope.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
@@ -155,9 +155,8 @@ export function hasWaitingSecret(world: World, volume: string): boolean {
 
 /** Whether the volume's last restore has brought this value, and the secret has not changed since. */
 function awaitsValue(world: World, volume: string, changedAt: number, fingerprint: string): boolean {
-  const [last] = world
-    .by(volumeJobs, "volume", volume)
-    .filter(({ row }) => replacesData(row.task) && row.state === "succeeded" && (row.endedAt ?? 0) >= changedAt)
-    .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
+  const last = jobsOf(world, volume).findLast(
+    ({ row }) => replacesData(row.task) && row.state === "succeeded" && (row.endedAt ?? 0) >= changedAt,
+  );
   return last?.row.outcome.secrets?.some((each) => each.state === "waiting" && each.fingerprint === fingerprint) === true;
 }

@@ -18,7 +18,7 @@ import { VolumeJobEnded } from "../job/events.ts";
 import { backupsListedMax, snapshotsMax, faultCharsMax } from "../job/limits.ts";
 import { nameVolumesIn } from "../volume/lacks.ts";
 import type { Backup, Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
-import { disksOf, isMachineJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { disksOf, isMachineJob, jobsOf, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { sharedRepository } from "../job/repository-names.ts";
 import {
   findMissingFault,
@@ -34,7 +34,7 @@ import { inOrderOfAge } from "./dates.ts";
 import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./events.ts";
 import { restoreSecrets } from "./data-secrets.ts";
 import { listKeptData } from "./replaced-data.ts";
-import { endJob, jobId, jobsOf } from "./review.ts";
+import { endJob, jobId } from "./review.ts";
 import { shareChecks } from "./rounds.ts";
 import { recordMissedSets } from "./sets/missed.ts";
 import { catalogOf } from "./state.ts";

@@ -1,7 +1,7 @@
 /** What the jobs of a volume tell about its backups. */
 import type { World } from "../../kernel/world.ts";
 import type { Outcome } from "../job/shapes.ts";
-import { volumeJobs, type VolumeJobRow } from "../job/state.ts";
+import { jobsOf, type VolumeJobRow } from "../job/state.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogOf } from "./state.ts";
 
@@ -16,13 +16,13 @@ export function findFailure({ state, outcome }: VolumeJobRow): string | undefine
 
 /** The volume's job of this kind that tells whether such jobs fail. */
 export function findLastEndedJob(world: World, volume: string, kind: string): VolumeJobRow | undefined {
-  const ended = withoutStandIns(world.by(volumeJobs, "volume", volume))
+  const ended = withoutStandIns(jobsOf(world, volume))
     .map(({ row }) => row)
-    .filter(({ task, state }) => task.kind === kind && (state === "succeeded" || state === "failed"))
-    .toSorted((a, b) => b.requested.index - a.requested.index);
+    .filter(({ task, state }) => task.kind === kind && (state === "succeeded" || state === "failed"));
   // A base backup for a log is repeated, and its database has the alert. But no repetition gets past an earlier volume's backups.
   const isLeftToRetry = (job: VolumeJobRow): boolean => job.state === "failed" && "forLog" in job.task;
-  return isOverEarlierBackups(ended[0]) ? ended[0] : ended.find((job) => !isLeftToRetry(job));
+  const last = ended.at(-1);
+  return isOverEarlierBackups(last) ? last : ended.findLast((job) => !isLeftToRetry(job));
 }
 
 /** Whether the volume's last backup was refused over an earlier volume's backups. `volumeBackupFailing` has the reason and the commands. */
@@ -34,9 +34,5 @@ export const isOverEarlierBackups = (job: VolumeJobRow | undefined): boolean =>
 
 /** What the node has reported with the volume's newest backup. */
 export function findNewestBackupOutcome(world: World, volume: string): Outcome | undefined {
-  const [newest] = world
-    .by(volumeJobs, "volume", volume)
-    .filter(({ row }) => row.outcome.backup !== undefined)
-    .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
-  return newest?.row.outcome;
+  return jobsOf(world, volume).findLast(({ row }) => row.outcome.backup !== undefined)?.row.outcome;
 }

@@ -16,7 +16,7 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import type { Terms } from "../job/events.ts";
 import { keptSnapshotName, ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
 import type { Outcome, Snapshot } from "../job/shapes.ts";
-import { replacedBy, replacesData, volumeJobs, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { jobsOf, replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { describeVolume } from "../consent/volume.ts";
 import { formatData } from "../consent/text.ts";
 import { volumes } from "../volume/state.ts";
@@ -39,11 +39,9 @@ export function whyNotKept(world: World, disks: readonly string[], node: string)
 
 /** Whether a job has failed for the room of its snapshot since the volume's data was last replaced. */
 function hasLackedRoom(world: World, volume: string): boolean {
-  const newest = world
-    .by(volumeJobs, "volume", volume)
-    .filter(({ row }) => replacesData(row.task) && (row.state === "succeeded" || row.outcome.kept?.whyNot !== undefined))
-    .toSorted((a, b) => a.row.requested.index - b.row.requested.index)
-    .at(-1);
+  const newest = jobsOf(world, volume).findLast(
+    ({ row }) => replacesData(row.task) && (row.state === "succeeded" || row.outcome.kept?.whyNot !== undefined),
+  );
   return newest?.row.state === "failed";
 }
 

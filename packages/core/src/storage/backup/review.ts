@@ -39,6 +39,7 @@ import {
   isOfSet,
   disksOf,
   isWaitingBackup,
+  jobsOf,
   parentOf,
   replacedBy,
   replacesData,
@@ -447,10 +448,6 @@ function findSchedule(world: World, volume: string, kind: ScheduledKind): Schedu
 // The ids and events of jobs, which other rules use too.
 
 export const jobId = (volume: string, bits: string): string => `${volume}.${bits.slice(0, 8)}`;
-
-/** The volume's jobs, the oldest first. */
-export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
-  world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
 
 export const failure = (id: string, fault: string): JobEnd =>
   VolumeJobEnded.of(id, { state: "failed", outcome: { fault: fault.slice(0, faultCharsMax) } });

@@ -6,7 +6,7 @@ import { spareCopyHolders } from "../../migration/volume/state.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { asideTimeOf, keptSnapshotName } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { parentOf, type VolumeJob, replacesData, volumeJobs } from "../job/state.ts";
+import { jobsOf, parentOf, type VolumeJob, replacesData } from "../job/state.ts";
 import { listLeftovers } from "../volume/leftovers.ts";
 import { volumes, type Volume } from "../volume/state.ts";
 import type { SetAside, Undo } from "./shapes.ts";
@@ -92,7 +92,4 @@ export function findEndOfService(world: World, volume: string, { node, time }: P
 
 /** The jobs that have replaced the volume's data, oldest first. */
 const listRestores = (world: World, volume: string): readonly VolumeJob[] =>
-  world
-    .by(volumeJobs, "volume", volume)
-    .filter(({ row }) => replacesData(row.task) && row.state === "succeeded")
-    .toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+  jobsOf(world, volume).filter(({ row }) => replacesData(row.task) && row.state === "succeeded");

@@ -110,6 +110,10 @@ export const volumeJobs: Table<
   sums: { view: ({ order }) => order?.room ?? {}, tenant: ({ order }) => order?.room ?? {} },
 };
 
+/** The volume's jobs, the oldest first. */
+export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
+  world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+
 /** The open restore, rollback or clone that writes one of the instance's volumes. While there is one, the instance gets no placement. */
 export const restoreOf = (world: World, instance: string): VolumeJob | undefined =>
   world.by(volumeJobs, "instance", instance).find(({ row }) => writesTo(row, instance));

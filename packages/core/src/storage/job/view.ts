@@ -4,7 +4,7 @@ import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { ReportVolumeJob } from "./commands.ts";
-import { usesRepository, volumeJobs, type VolumeJobRow, replacesData } from "./state.ts";
+import { jobsOf, usesRepository, type VolumeJobRow, replacesData } from "./state.ts";
 import { jobsInView, type JobOrder } from "./view-key.ts";
 
 export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
@@ -38,7 +38,6 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
 };
 
 function lastBackupOf(world: World, volume: string): Pick<JobOrder, "lastBackup"> {
-  const jobs = world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
-  const lastBackup = jobs.flatMap(({ row }) => row.outcome.backup?.id ?? []).at(-1);
+  const lastBackup = jobsOf(world, volume).findLast(({ row }) => row.outcome.backup !== undefined)?.row.outcome.backup?.id;
   return lastBackup === undefined ? {} : { lastBackup };
 }

@@ -77,7 +77,7 @@ export const VolumeShown = named(
     isLimited: Schema.optionalKey(Schema.Literal(true)),
     /** What it holds, to about 5 %. Absent until its node has measured files, and for shared storage. */
     usedBytes: Schema.optionalKey(Count),
-    /** Its node's last measurement has found no files. That may be minutes ago, so it may have some by now. */
+    /** Its node's last measurement has found no files. That may be minutes ago, so unlike `isEmpty` it is no proof that nothing would be lost. */
     wasMeasuredEmpty: Schema.optionalKey(Schema.Literal(true)),
     /** The `hostname` of the removed container that has written to it, or null if that had none. */
     lastHostName: Schema.optionalKey(TextOrNull),

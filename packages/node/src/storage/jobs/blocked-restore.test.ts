@@ -2,9 +2,8 @@
 import { agentFeatureLevel as level } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { volumeBackupBlocked } from "@aether/core/internal/storage/backup/blocked";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
 import { formatLockStep, formatStoreStep, slotStep } from "@aether/core/internal/storage/job/waits";
-import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { jobsOf, volumeJobs } from "@aether/core/internal/storage/job/state";
 import { VolumeBound, VolumeUsed } from "@aether/core/internal/storage/volume/events";
 import { expect, it } from "vitest";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";

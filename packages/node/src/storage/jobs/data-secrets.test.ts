@@ -6,10 +6,9 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { findOutage, needsVolume } from "@aether/core/internal/delivery/application/outage";
 import { registry } from "@aether/core/internal/registry";
 import { secretTerms } from "@aether/core/internal/storage/backup/data-secrets";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
-import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { jobsOf, volumeJobs } from "@aether/core/internal/storage/job/state";
 import { memberOf, clusterId } from "@aether/core/internal/testing/rules-bench";
 import { listHoldingVolumes } from "@aether/core/internal/workloads/secret/holders";
 import { sealedAt, countSealedBy } from "@aether/core/internal/workloads/secret/state";

@@ -3,7 +3,6 @@ import { adviseAfterSession } from "@aether/core/internal/monitoring/why/session
 import { registry } from "@aether/core/internal/registry";
 import { VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
 import { showJob } from "@aether/core/internal/storage/backup/show";
 import { databaseConditions } from "@aether/core/internal/storage/database/conditions";
 import { databaseController } from "@aether/core/internal/storage/database/decide";
@@ -11,7 +10,7 @@ import { showDatabase } from "@aether/core/internal/storage/database/show";
 import { databases } from "@aether/core/internal/storage/database/state";
 import { databaseView } from "@aether/core/internal/storage/database/view";
 import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
-import { isOpen } from "@aether/core/internal/storage/job/state";
+import { isOpen, jobsOf } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { VolumeRestored } from "@aether/core/internal/storage/volume/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";

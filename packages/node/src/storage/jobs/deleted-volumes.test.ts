@@ -5,7 +5,7 @@ import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { byName } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import { VolumeBackupsForgotten, VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
+import { jobsOf } from "@aether/core/internal/storage/job/state";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { describeVolume } from "@aether/core/internal/storage/consent/volume";

@@ -12,7 +12,7 @@ import type { DomainEvent } from "../../../kernel/event.ts";
 import type { World } from "../../../kernel/world.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
 import { repositoryOf, sharedRepository } from "../../job/repository-names.ts";
-import { disksOf, isOpen, volumeJobs, type VolumeJob, type VolumeJobRow } from "../../job/state.ts";
+import { disksOf, isOpen, jobsOf, volumeJobs, type VolumeJob, type VolumeJobRow } from "../../job/state.ts";
 import { findClusterStorage, findRecord, usesClusterStorage } from "../../repository/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
@@ -43,7 +43,8 @@ export function awaitsSearch(world: World, job: VolumeJobRow): boolean {
     const searches = listSearches(world, disk);
     return searches.length > 0 && searches.every(({ row }) => isOpen(row));
   };
-  const isLastEnded = listBackupJobs(world, job.volume).find(({ row }) => !isOpen(row))?.row === job;
+  // Only the last backup is repeated, so even a cancelled one after it leaves the refusal to a person.
+  const isLastEnded = jobsOf(world, job.volume).findLast(({ row }) => row.task.kind === "backup" && !isOpen(row))?.row === job;
   if (job.outcome.faultKind !== "unread-backups" || !isLastEnded) return false;
   return disksOf(job).every((disk) => isCleared(world, job, disk) || isFirstSearchOpen(disk));
 }
@@ -68,7 +69,7 @@ export function findSearchFault(world: World, { searchesShared, volume, node }: 
 }
 
 function findRefusal(world: World, volume: string): VolumeJobRow | undefined {
-  const [last] = listBackupJobs(world, volume);
+  const last = jobsOf(world, volume).findLast(({ row }) => row.task.kind === "backup");
   return last?.row.state === "failed" && last.row.outcome.faultKind === "unread-backups" ? last.row : undefined;
 }
 
@@ -107,10 +108,3 @@ function listNodesWithSharedBackups(world: World): readonly string[] {
 
 const listSearches = (world: World, volume: string): readonly VolumeJob[] =>
   world.by(volumeJobs, "volume", volume).filter(({ row }) => row.searchesShared === true);
-
-/** The newest first. */
-const listBackupJobs = (world: World, volume: string): readonly VolumeJob[] =>
-  world
-    .by(volumeJobs, "volume", volume)
-    .filter(({ row }) => row.task.kind === "backup")
-    .toSorted((a, b) => b.row.requested.index - a.row.requested.index);

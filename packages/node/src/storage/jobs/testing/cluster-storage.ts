@@ -4,7 +4,7 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { featureLevelOf, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { parseSecretReference } from "@aether/core/internal/config/references";
 import { backupRepository } from "@aether/core/internal/storage/backup/repositories/noun";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
+import { jobsOf } from "@aether/core/internal/storage/job/state";
 import type { VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { clusterId, memberOf, operator } from "@aether/core/internal/testing/rules-bench";

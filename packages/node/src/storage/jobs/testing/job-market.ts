@@ -1,8 +1,7 @@
 /** A workload with a volume and a repository, on nodes that report what the test says. */
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
 import { showJob } from "@aether/core/internal/storage/backup/show";
-import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { jobsOf, volumeJobs } from "@aether/core/internal/storage/job/state";
 import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { Market } from "../../../workloads/scheduler/testing/market.ts";

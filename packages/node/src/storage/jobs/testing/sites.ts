@@ -2,7 +2,7 @@
 import { agentFeatureLevel as level } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
+import { jobsOf } from "@aether/core/internal/storage/job/state";
 import { Site } from "../../../delivery/deployments/testing/site.ts";
 import { id, made, report } from "./job-market.ts";
 
