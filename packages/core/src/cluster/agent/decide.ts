@@ -19,8 +19,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { isAdmin, notAdmin } from "../cluster/access.ts";
 import { supports } from "../cluster/state.ts";
 import { refuseFeature } from "../../kernel/features.ts";
-import { whyOperationDrains } from "../member/borrowed-drain.ts";
-import { DrainNode } from "../member/commands.ts";
+import { reasonToStore, whyOperationDrains } from "../member/borrowed-drain.ts";
 import { decideDrain as decideMemberDrain } from "../member/decide.ts";
 import { rootDiskRefusal, volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
@@ -46,7 +45,7 @@ export const agentRules = [
   commands.LeaveAgent.decidedBy(withRow(decideLeave)),
   commands.LabelAgent.decidedBy(withRow(decideLabel)),
   commands.DrainAgent.decidedBy(
-    withRow((row, { id, reason = "" }, world) => decideAgentDrain(id, row, reason, needsEvacuation(world, id))),
+    withRow((row, { id, reason }, world, { actor }) => decideAgentDrain(id, row, reasonToStore(actor, reason), needsEvacuation(world, id))),
   ),
   commands.DrainWithin.decidedBy((world, command, context) => decideNodeDrain(world, command, context)),
   commands.DrainWithVolumes.decidedBy(decideDrainWithVolumes),
@@ -139,10 +138,11 @@ function decideAgentDrain(id: string, row: AgentRow, reason: string, evacuates: 
  * example, a drain that puts the quorum at risk. If either rule refuses, nothing is drained.
  */
 function decideNodeDrain(world: World, command: DrainRequest, context: DecideContext, movesVolumes = false): Decision {
-  const { id, reason = "", deadlineMs } = command;
+  const { id, deadlineMs } = command;
+  const reason = reasonToStore(context.actor, command.reason);
   const agent = world.get(agents, id)?.row;
   const member = world.get(members, id)?.row;
-  const drainMember = () => decideMemberDrain(world, DrainNode.of(id, { reason }));
+  const drainMember = () => decideMemberDrain(world, id, reason);
   // For a name that has no member either, the member's rule gives the refusal.
   if (agent === undefined || agent.left) return drainMember();
 

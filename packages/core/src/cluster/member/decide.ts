@@ -19,6 +19,7 @@ import type { World } from "../../kernel/world.ts";
 import { theCluster } from "../cluster/state.ts";
 import { MemberMinted } from "../cluster/events.ts";
 import { budgetRefusal, disruptionBeside } from "../disruption/state.ts";
+import { reasonToStore } from "./borrowed-drain.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { volumeRefusal, volumesOn } from "./removal-risks.ts";
@@ -34,7 +35,7 @@ export const nodeRules = [
   commands.RejoinNode.decidedBy(decideRejoin),
   commands.MoveNode.decidedBy(decideMove),
   commands.AdmitNode.decidedBy(decideAdmit),
-  commands.DrainNode.decidedBy(decideDrain),
+  commands.DrainNode.decidedBy((world, { id, reason }, { actor }) => decideDrain(world, id, reasonToStore(actor, reason))),
   commands.CompleteDrain.decidedBy(decideCompleteDrain),
   commands.UndrainNode.decidedBy(decideUndrain),
   commands.ShutDownNode.decidedBy(decideShutDown),
@@ -108,11 +109,11 @@ export function decideAdmit(world: World, command: typeof commands.AdmitNode.Typ
 }
 
 /** Begins the drain of a node on duty, if the others are a quorum without it. No flag forces a drain. */
-export function decideDrain(world: World, command: typeof commands.DrainNode.Type): Decision {
-  const row = requireRow(world, command.id);
+export function decideDrain(world: World, id: string, reason: string): Decision {
+  const row = requireRow(world, id);
   if ("rejected" in row) return row;
   if (!row.left && (row.duty === "draining" || row.duty === "decommissioned")) return nothing;
-  const started = events.NodeDrainStarted.of(row.name, { reason: command.reason ?? "" });
+  const started = events.NodeDrainStarted.of(row.name, { reason });
   const refusal = transitionRefusal(row, started, "only a node on duty can be drained") ?? atRisk(world, row, "drain it");
   return refusal ?? { events: [started] };
 }

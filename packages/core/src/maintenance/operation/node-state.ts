@@ -3,6 +3,7 @@ import { AgentDrainCancelled } from "../../cluster/agent/events.ts";
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
+import { operationOfDrain } from "../../cluster/member/borrowed-drain.ts";
 import { NodeDrainCancelled } from "../../cluster/member/events.ts";
 import { members } from "../../cluster/member/state.ts";
 import { dutyWord, type Duty } from "../../cluster/member/transitions.ts";
@@ -66,11 +67,12 @@ export function hasOwnDrain(world: World, { operation, node }: TargetRow): boole
   return row.reason === drainReason(world, operation) || isDrainedBy(world, node, world.get(operations, operation)?.row.kind);
 }
 
-/** Whether an operation of this kind has drained the node. */
+/** Whether an operation of this kind has drained the node. The drain that a reboot has left is not taken over. */
 export function isDrainedBy(world: World, node: string, kind: string | undefined): boolean {
   const row = rowOf(world, node);
-  const operation = row !== undefined && isDrained(row.duty) ? /^operation (\w+)$/.exec(row.reason)?.[1] : undefined;
-  return operation !== undefined && kind !== undefined && world.get(operations, operation)?.row.kind === kind;
+  const operation = row !== undefined && isDrained(row.duty) ? operationOfDrain(row.reason) : undefined;
+  if (operation === undefined || world.get(reboots, operation) !== undefined) return false;
+  return kind !== undefined && world.get(operations, operation)?.row.kind === kind;
 }
 
 /** Ends no drain but the operation's own. A member's agent follows by itself. */

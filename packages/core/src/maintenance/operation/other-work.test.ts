@@ -47,6 +47,21 @@ describe.each(["a1", "n2"])("a restore, while an operation has %s drained,", (no
     bench.until();
     expect([planOf(bench, during).things, findOngoingWork(bench.world)]).toEqual([[], []]);
   });
+
+  const plainDrain = { type: node === "a1" ? "DrainAgent" : "DrainNode" };
+  it.each([
+    ["reboot 20270110", plainDrain],
+    ["reboot 20270110", { type: "DrainWithin", deadlineMs: 60_000 }],
+    ["repair of machine r7", plainDrain],
+  ])("brings back a person's drain, whose reason %j only looks like the cluster's own", (reason, drain) => {
+    const bench = new PatchBench(node);
+    bench.must({ ...drain, id: node, reason });
+    const drained = backUp(bench);
+    expect(planOf(bench, drained).things).toEqual([]);
+    bench.must({ type: node === "a1" ? "UndrainAgent" : "UndrainNode", id: node });
+    const events = planOf(bench, drained).things.flatMap((thing) => thing.events);
+    expect(events).toMatchObject([{ type: expect.stringMatching(/DrainStarted$/), reason: `by hand: ${reason}` }]);
+  });
 });
 
 it("a recovery cancels it, and the node that was changed finishes", () => {

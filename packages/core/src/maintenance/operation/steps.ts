@@ -42,7 +42,7 @@ export const drainStep = <S, P>(deadlineMs: Duration<S, P>): Step<S, P> => ({
     const reason = drainReason(world, operation);
     const evacuates = world.countBy(placements, "node", node) > 0 || isBehindBalancer(world, node);
     const drain = isMember(world, node)
-      ? decideDrain(world, { type: "DrainNode", id: node, reason })
+      ? decideDrain(world, node, reason)
       : { events: [AgentDrainStarted.of(node, { reason, evacuates })] };
     if ("rejected" in drain) return waiting(drain.message);
     // A drain on the way back keeps the list of the instances that were ready before the change.

@@ -2,6 +2,7 @@
 import * as agentEvents from "../../cluster/agent/events.ts";
 import { diskFull, whyDiskIsFull } from "../../cluster/agent/full-disk.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { operationOfDrain } from "../../cluster/member/borrowed-drain.ts";
 import * as memberEvents from "../../cluster/member/events.ts";
 import { withReturnFirst } from "../../cluster/member/conditions.ts";
 import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
@@ -149,7 +150,7 @@ const drained: Rule<string> = (node, inquiry) => {
   const held = row.duty === "draining" ? explainHeldDrain(world, node, now) : null;
   const state = `node ${node} ${row.duty === "draining" ? "is being drained" : "is drained"}`;
   const drain = link(thingOf(node, inquiry), state, order ?? agent?.since);
-  const operation = world.get(operations, /^(?:operation|reboot) (\w+)$/.exec(row.reason)?.[1] ?? "");
+  const operation = world.get(operations, operationOfDrain(row.reason) ?? "");
   if (operation !== undefined)
     return because(drain, failedOperation(node, inquiry) ?? explainOperation(operation, inquiry, node));
   const text = `${state}${quotedReason(row.reason)}${held === null ? "" : `; the drain waits: ${held}`}`;

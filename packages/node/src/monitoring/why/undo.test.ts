@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { AgentDrainStarted } from "@aether/core/internal/cluster/agent/events";
 import type { OperationRequested } from "@aether/core/internal/maintenance/operation/events";
 import { samples as operationSamples } from "@aether/core/internal/maintenance/operation/testing/samples";
 import { RolloutStarted, type Direction } from "@aether/core/internal/maintenance/rollout/events";
@@ -157,13 +158,13 @@ describe("a host update", () => {
     RolloutStarted.of("hosts", { revision: request.digest, operation, direction, system, label: system, total: 1, by: "ops" });
 
   /** The update to the system `first` has drained a1. */
-  async function updating(system: HostDeployment["system"]): Promise<WhySite> {
+  function updating(system: HostDeployment["system"]): WhySite {
     const site = new WhySite();
     const terms = { activation: "reboot", maxUnavailable: 1, confirmWithinMs: 900_000, rollback: true } as const;
     const spec = { system, classes: [], labels: {}, ...terms };
     site.apply([declarationEvents.hostDeployments.declared.of("hosts", { spec, by: "operator:ops" })]);
     site.apply([request, started(request.id, "forward", "first")]);
-    await site.order("DrainAgent", "a1", { reason: `operation ${request.id}` });
+    site.apply([AgentDrainStarted.of("a1", { reason: `operation ${request.id}` })]);
     return site;
   }
 
@@ -172,14 +173,14 @@ describe("a host update", () => {
     ["its rollback", "back", "first", null],
     ["an update of further nodes to the same system", "forward", "first", "aether rollout rollback hosts"],
   ] as const)("is rolled back only while it is in force: after %s", async (_later, direction, system, undo) => {
-    const site = await updating(image);
+    const site = updating(image);
     expect((await site.ask("a1")).undo).toBe("aether rollout rollback hosts");
     site.apply([started("0000abcd", direction, system)]);
     expect(await site.ask("a1")).toMatchObject({ cause: "change", undo });
   });
 
   it("of packages has no undo, since their driver cannot roll back", async () => {
-    const site = await updating({ driver: "packages", packages: { app: "1" } });
+    const site = updating({ driver: "packages", packages: { app: "1" } });
     expect(await site.ask("a1")).toMatchObject({ undo: null, next: "write the earlier versions into hosts, and apply it" });
   });
 });
