@@ -8,6 +8,15 @@ export const wasTakenAlong = (reason: string): boolean => reason.startsWith("it 
 export const parseAwaitedService = (message: string): string | undefined =>
   /^it waits for a healthy instance of (.+)/.exec(message)?.[1];
 
+export function parseReportCause(message: string): "unhealthy" | "timeout" | "disk" | "no-room" | undefined {
+  // A message may go on with what a program has printed, so its first words decide.
+  if (message.startsWith("its health check failed: ")) return "unhealthy";
+  if (message.startsWith("it ran into its timeout of ")) return "timeout";
+  if (/^it has written \d+ MiB, more than its disk reservation/.test(message)) return "disk";
+  // Also at level 9, a start that is refused for lack of room has only these words.
+  return message.includes("; it starts when there is room") ? "no-room" : undefined;
+}
+
 export function parseFaultKind(fault: string): "taken-along" | "unsure-swap" | "wrong-password" | "repository" | undefined {
   // First, because such a fault quotes that of another job.
   if (fault.startsWith("it was given up with the other volumes, because ")) return "taken-along";

@@ -350,17 +350,19 @@ export class NodeWork implements Work {
   }
 
   async checkDiskUse(): Promise<void> {
-    for (const { task, bytes } of await this.meter.measureFolders(this.#supervisor.tasks, this.#view))
-      this.#supervisor.evict(task.id, `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`);
+    for (const { task, bytes } of await this.meter.measureFolders(this.#supervisor.tasks, this.#view)) {
+      const message = `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`;
+      this.#supervisor.evict(task.id, { why: "evicted", message, tag: "disk" });
+    }
     for (const task of this.#listDiskUsers()) {
-      const why = findExceededLimit(this.#figures, task);
-      if (why !== null) this.#supervisor.evict(task.id, why, "no-room");
+      const message = findExceededLimit(this.#figures, task);
+      if (message !== null) this.#supervisor.evict(task.id, { why: "no-room", message, tag: "no-room" });
     }
   }
 
   async relieveDiskPressure(): Promise<void> {
-    for (const { task, why, isForVolume } of await this.#pressure.findEvictions(this.#listDiskUsers())) {
-      this.#supervisor.evict(task.id, why, isForVolume ? "no-room" : "evicted");
+    for (const { task, why: message, isForVolume } of await this.#pressure.findEvictions(this.#listDiskUsers())) {
+      this.#supervisor.evict(task.id, isForVolume ? { why: "no-room", message, tag: "no-room" } : { why: "evicted", message });
       // Its own grace period could be long enough to fill the rest.
       await (await this.runtimes.of(task)).stop(task, Math.min(task.template.stop.graceMs, pressureGraceMs));
     }

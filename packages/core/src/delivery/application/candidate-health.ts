@@ -10,7 +10,7 @@ import { hasInputs } from "../../scheduling/plan/succession.ts";
 import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Side } from "./sides.ts";
-import { awaitedServiceOf } from "../../workloads/placement/awaited-service.ts";
+import { awaitedServiceOf, causeOf } from "../../workloads/placement/causes.ts";
 import { hasReadyInstance } from "../../scheduling/workload/trace.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { addedAgents } from "../../maintenance/node-scaling/state.ts";
@@ -37,10 +37,7 @@ export function brokenBy(world: World, { placements, mayComplete }: Side, { requ
   // Placements from before this deployment was requested are not held against it.
   const own = placements.filter(({ row }) => row.placed.at >= requestedAt);
   const crashed = own.find(({ row }) => (row.report?.state.restarts ?? 0) >= crashesMax);
-  if (crashed !== undefined) {
-    const why = statusText(world, crashed);
-    return blame(crashed, `${why.startsWith("its health check") ? "was restarted" : "crashed"} twice: ${why}`);
-  }
+  if (crashed !== undefined) return blame(crashed, `${describeRestart(crashed)} twice: ${statusText(world, crashed)}`);
   const ended = own.find(
     ({ row }) => row.stop === null && (row.ended === "failed" || (row.ended === "succeeded" && mayComplete !== true)),
   );
@@ -74,9 +71,15 @@ export function findFailedStart(world: World, { placements }: Side, { requestedA
 export function firstCrash(world: World, stable: Side, { placements }: Side, { requestedAt }: DeploymentRow): Fault | undefined {
   if (stable.ready.length === 0) return undefined;
   const crashed = placements.find(({ row }) => row.placed.at >= requestedAt && (row.report?.state.restarts ?? 0) > 0);
-  if (crashed === undefined) return undefined;
-  const why = statusText(world, crashed);
-  return blame(crashed, `${why.startsWith("its health check") ? "was restarted" : "crashed"}: ${why}`);
+  return crashed && blame(crashed, `${describeRestart(crashed)}: ${statusText(world, crashed)}`);
+}
+
+/** While a new run awaits its health check, the message is that check's, and no longer says how the last run has ended. */
+function describeRestart({ row: { report } }: Placement): string {
+  if (report === null) return "crashed";
+  const { phase, health, message } = report.state;
+  const awaitsCheck = phase === "running" && health === "unknown" && message !== "";
+  return awaitsCheck || causeOf(report.state) === "unhealthy" ? "was restarted" : "crashed";
 }
 
 /** The time at which the deployment fails if nothing changes, and the fault to record then. */

@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { GitCommitApplied, GitSourceRemoved, GitSourceRestored, GitSourceSet } from "../../sources/git-source/events.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import type { LastLinesShown } from "../../workloads/placement/failure.ts";
+import type { Placement } from "../../workloads/placement/state.ts";
 import type { Conditions } from "../alert-rule/rules.ts";
 import type { TrafficSeries } from "../telemetry/routes.ts";
 import type { History, Logged } from "./history.ts";
@@ -50,6 +51,8 @@ export interface Explanation {
   readonly undoReplacesData?: boolean;
   readonly next?: string | undefined;
   readonly lastLines?: LastLinesShown | undefined;
+  /** The first instance in the chain, if it keeps crashing. */
+  readonly crashLoop?: Placement | undefined;
   /** `down`: nothing of it serves. Then come the default, `partial` for what only some visitors notice, and `mild`: it serves as before. */
   readonly gravity?: "down" | "partial" | "mild" | undefined;
   /** Possible causes that lost to this one. They are shown as coincidences. */

@@ -15,6 +15,7 @@ import { activePlacementsOf, isOwn } from "../../network/status/refusals.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { showLastLines } from "../../workloads/placement/failure.ts";
+import type { PlacementReport } from "../../workloads/placement/report.ts";
 import { isUnseen } from "../../workloads/placement/unseen-exit.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
@@ -60,20 +61,20 @@ import { absenceRules, explainNode, failedOperation, fullDisk, fullDiskAround } 
 import { isFailure, readCourse, steadyMs, type Course } from "./runs.ts";
 import { findCause } from "./suspects.ts";
 import { explainArrivingDisk, fullVolume } from "./volume-rules.ts";
-import { awaitsRoomText } from "../../storage/volume/fullness.ts";
 import { isPlainFolder } from "../../workloads/spec/drivers.ts";
 import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
+import { answerOf } from "../../storage/cloud-disk/state.ts";
 import { disksOfPlacement } from "../../storage/cloud-disk/users.ts";
-import { awaitedServiceOf } from "../../workloads/placement/awaited-service.ts";
+import { awaitedServiceOf, causeOf } from "../../workloads/placement/causes.ts";
 
 interface Failure {
   readonly workload: Workload;
   readonly placement: Placement;
   readonly template: Template;
   readonly course: Course;
-  /** What its node says of the failure. */
+  /** What its node says of the failure, and the same for readers. */
+  readonly report: PlacementReport;
   readonly message: string;
-  readonly awaitsService: boolean;
 }
 
 export const instanceName = ({ world }: Inquiry, { row }: Placement): string =>
@@ -107,21 +108,22 @@ export function explainInstance(workload: Workload, placement: Placement, inquir
 
   const message = statusText(inquiry.world, { ...placement, row: { ...row, report: { ...row.report, state: failed } } });
   const template = templateAt(workload.row, row.revision) ?? workload.row.spec.template;
-  const { text, gravity } = describeState(inquiry, placement, course);
+  const { text, gravity, isCrashLoop = false } = describeState(inquiry, placement, course);
   const symptom = link(
     thing,
     `${title} ${message.startsWith("it waits ") && gravity !== "mild" ? "is not ready" : text}: ${message}`,
     course.failures[0] ?? { at: row.since },
   );
-  const awaitsService = awaitedServiceOf(failed) !== undefined;
-  const cause = firstOf(instanceRules, { workload, placement, template, course, message, awaitsService }, inquiry);
+  const cause = firstOf(instanceRules, { workload, placement, template, course, report: failed, message }, inquiry);
   const lastLines = cause?.lastLines ?? showLastLines([placement]);
+  const crashLoop = isCrashLoop ? placement : undefined;
   if (cause !== undefined)
-    return { ...because(notBefore(symptom, cause), withOutsideRival(cause, template), gravity), lastLines };
+    return { ...because(notBefore(symptom, cause), withOutsideRival(cause, template), gravity), lastLines, crashLoop };
   return {
     ...unknown(symptom, `aether logs ${instanceName(inquiry, placement)}`),
     gravity,
     lastLines,
+    crashLoop,
     note: describeOutside(template),
   };
 }
@@ -137,17 +139,17 @@ function describeState(
   { world, now }: Inquiry,
   placement: Placement,
   course: Course,
-): Pick<Explanation, "gravity"> & { text: string } {
+): Pick<Explanation, "gravity"> & { text: string; isCrashLoop?: true } {
   const { ended, report, since } = placement.row;
   if (ended !== null) return { text: ended === "refused" ? "cannot start" : "has failed" };
-  if (report?.state.message.includes(awaitsRoomText) === true) return { text: "is stopped" };
+  if (report !== null && causeOf(report.state) === "no-room") return { text: "is stopped" };
   if (isReady(world, placement) && wasInterrupted(course)) return { text: "runs again, but was interrupted", gravity: "mild" };
   const crashes = new Set(
     course.failures.flatMap(({ event: { state } }) => (state.phase === "restarting" ? state.restarts : [])),
   );
   if (isReady(world, placement) && (crashes.size < 2 || now - since >= recoveredMs))
     return { text: "runs again, but has crashed", gravity: "mild" };
-  if (crashes.size >= 2) return { text: "keeps crashing" };
+  if (crashes.size >= 2) return { text: "keeps crashing", isCrashLoop: true };
   return { text: report?.state.phase === "restarting" ? "has crashed" : "is not ready" };
 }
 
@@ -189,30 +191,32 @@ const missingSecret: Rule<Failure> = (failure, inquiry) => {
   return withDefinition(lack, /^/, failure, inquiry);
 };
 
-const awaitedService: Rule<Failure> = ({ awaitsService, template, placement }, inquiry) =>
-  awaitsService ? listUnmetNeeds(template, [placement.row.node], inquiry)[0] : undefined;
+const awaitedService: Rule<Failure> = ({ report, template, placement }, inquiry) =>
+  awaitedServiceOf(report) === undefined ? undefined : listUnmetNeeds(template, [placement.row.node], inquiry)[0];
 
-const awaitedDisk: Rule<Failure> = ({ placement: { id, row }, message }, inquiry) => {
+const awaitedDisk: Rule<Failure> = ({ placement: { id, row }, report }, inquiry) => {
   const wait = explainAwaitedDisk(inquiry.world, row);
   if (wait !== undefined) return fault(link(`placement/${id}`, wait), isTenant(inquiry) ? askOperator : "aether health");
-  const disk = disksOfPlacement(inquiry.world, row).find((each) => message.includes(`it waits for the cloud disk ${each.id}`));
-  return disk && isActive(row) ? explainArrivingDisk(disk, row.node, inquiry) : undefined;
+  if (causeOf(report) !== "cloud-disk" || !isActive(row)) return undefined;
+  const disks = disksOfPlacement(inquiry.world, row);
+  const unmounted = disks.find(({ row: { attachment } }) => attachment?.node !== row.node || answerOf(attachment)?.state !== "mounted");
+  const disk = unmounted ?? disks[0];
+  return disk && explainArrivingDisk(disk, row.node, inquiry);
 };
 
 const limits = [
-  { key: "memory", message: "out of memory", valueOf: ({ resources }: Template) => bytesText(resources.memoryBytes) },
-  {
-    key: "disk",
-    message: "more than its disk reservation",
-    valueOf: ({ resources }: Template) => bytesText(resources.diskBytes),
-  },
-  { key: "timeout", message: "ran into its timeout", valueOf: ({ timeoutMs = 0 }: Template) => `${timeoutMs / 1_000} s` },
+  { key: "memory", valueOf: ({ resources }: Template) => bytesText(resources.memoryBytes) },
+  { key: "disk", valueOf: ({ resources }: Template) => bytesText(resources.diskBytes) },
+  { key: "timeout", valueOf: ({ timeoutMs = 0 }: Template) => `${timeoutMs / 1_000} s` },
 ];
 
 /** A changed limit is the cause also if the instance has worked with it for a while: memory and disks fill slowly. */
 const reachedLimit: Rule<Failure> = (failure, inquiry) => {
-  const { workload, template, message, course } = failure;
-  const limit = limits.find((each) => message.includes(each.message));
+  const { workload, template, report, course } = failure;
+  // The exit stays in the reports of the next run.
+  const isOutOfMemory = report.exit?.oom === true && report.phase !== "running";
+  const reached = causeOf(report) ?? (isOutOfMemory ? "memory" : undefined);
+  const limit = limits.find(({ key }) => key === reached);
   if (limit === undefined) return undefined;
   const text = `it needs more ${limit.key === "timeout" ? "time" : limit.key} than it may use (${limit.key} = ${limit.valueOf(template)})`;
   const fact = link(`workload/${workload.id}`, text);
@@ -227,7 +231,7 @@ const reachedLimit: Rule<Failure> = (failure, inquiry) => {
 /** A folder takes writes beyond its size, so being full proves something only if the program says that it has no room. */
 const noSpace: Rule<Failure> = (failure, inquiry) => {
   const complains = /ENOSPC|EDQUOT|no space left|quota exceeded|disk (?:is )?full|is full/i.test(wordsOf(failure));
-  const saysSo = complains || failure.message.includes(awaitsRoomText);
+  const saysSo = complains || causeOf(failure.report) === "no-room";
   return (
     (saysSo ? explainNode(failure.placement.row.node, inquiry, [fullDisk]) : undefined) ??
     listFullVolumes(failure, inquiry, saysSo)[0]

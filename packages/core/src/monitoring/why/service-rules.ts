@@ -41,7 +41,7 @@ import {
   explainSource,
   explainEnvironment,
 } from "./workload-rules.ts";
-import { awaitedServiceOf } from "../../workloads/placement/awaited-service.ts";
+import { awaitedServiceOf } from "../../workloads/placement/causes.ts";
 
 interface Subject {
   readonly service: Service;

@@ -117,10 +117,9 @@ const failingInstances: Rule<Workload> = (workload, inquiry) => {
 };
 
 /** An instance in a crash loop is ready for moments, in which it should not count. The one that it is to replace serves all the while. */
-export function countServing(ready: number, { links: [first] }: Explanation, { world }: Inquiry): number {
-  if (ready !== 1 || first?.text.includes(" keeps crashing: ") !== true) return ready;
-  const crashing = world.get(placements, first.thing.slice("placement/".length));
-  if (crashing === undefined || !isReady(world, crashing)) return ready;
+export function countServing(ready: number, { links: [first], crashLoop: crashing }: Explanation, { world }: Inquiry): number {
+  if (ready !== 1 || crashing === undefined || first?.thing !== `placement/${crashing.id}`) return ready;
+  if (!isReady(world, crashing)) return ready;
   const ofInstance = world.by(placements, "instance", `${crashing.row.workload}.${crashing.row.slot}`);
   return ofInstance.some((each) => each.id !== crashing.id && isReady(world, each)) ? ready : 0;
 }

@@ -19,9 +19,6 @@ export function fullnessOf(usedBytes: number, sizeBytes: number): Fullness {
 /** The most volumes whose usage one node reports. */
 export const usagesMax = 200;
 
-/** Part of an agent's message for an instance that it has stopped for its volume's sake. */
-export const awaitsRoomText = "it starts when there is room";
-
 /** A folder without files takes up to one block. */
 const emptyFolderBytes = 4_096;
 

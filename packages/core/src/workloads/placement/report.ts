@@ -79,6 +79,8 @@ export const PlacementReport = Schema.Struct({
   message: text(500),
   /** The id of the service that `message` says the start waits for. Level 9, so rules ask `awaitedServiceOf`. */
   awaitedService: Schema.optionalKey(text(200)),
+  /** What `message` tells, if rules depend on it. Level 9, so they ask `causeOf`. */
+  cause: Schema.optionalKey(Schema.Literals(["unhealthy", "timeout", "disk", "no-room", "cloud-disk"])),
   /** IP address at which its ports answer; empty until it is known. */
   host: matching(/^[0-9A-Fa-f.:]{0,45}$/, "an IP address"),
   ports: Ports,

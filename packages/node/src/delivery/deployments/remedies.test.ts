@@ -74,12 +74,17 @@ it("a path that another client has not normalised is refused", async () => {
   }
 });
 
-it("a failing health check is not called a crash", async () => {
+it.each([
+  [{ message: "its health check failed: status 500; it restarts after 2 s" }, "was restarted twice: its health check failed: status 500"],
+  [{ message: "other words", cause: "unhealthy" }, "was restarted twice: other words"],
+  [{ message: "its health check has not passed: refused", phase: "running", health: "unknown" }, "was restarted twice: its health check has not passed: refused"],
+  [{ message: "exited with code 1" }, "crashed twice: exited with code 1"],
+] as const)("a failing health check is not called a crash: %j", async (report, words) => {
   const site = await servingSite();
   await site.deploy(serviceText(2), "canary");
-  site.report("web-r2", { restarts: 2, message: "its health check failed: status 500; it restarts after 2 s" });
+  site.report("web-r2", { phase: "restarting", restarts: 2, ...report });
   await site.pass();
-  expect(site.deployment("web.2").reason).toBe("web-r2.0 was restarted twice: its health check failed: status 500");
+  expect(site.deployment("web.2").reason).toBe(`web-r2.0 ${words}`);
 });
 
 it("a release that cannot start says why from its first attempt on, until an attempt runs", async () => {

@@ -36,7 +36,7 @@ describe("an instance that waits for its cloud disk", () => {
     await withDatabase({}, {}, site);
     site.add("near", "zone-a");
     const disk = site.diskOf().id;
-    site.box("near").reports = { phase: "starting", message: `it waits for the cloud disk ${disk}` };
+    site.box("near").reports = { phase: "starting", message: `it waits for the cloud disk ${disk}`, cause: "cloud-disk" };
     await site.contact("a1", "lost");
     site.recordDeletion("a1");
     await site.pass(10_000);

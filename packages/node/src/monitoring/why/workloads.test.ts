@@ -22,6 +22,7 @@ import { exited, unready, WhySite } from "./testing/why-site.ts";
 import { ask, policy, report } from "../../storage/jobs/testing/job-market.ts";
 import { VolumeLost } from "@aether/core/internal/storage/volume/events";
 import { volumeUnavailable } from "@aether/core/internal/storage/backup/unavailable";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 
 const onA1 = { constraints: { ...specOf().constraints, nodes: ["a1"] } };
 const withPassword = { environment: { PASSWORD: "${secrets:db/password}" } };
@@ -118,7 +119,7 @@ undo: aether backup restore --at-index N --only workload/web`);
 
   it("names a lowered limit of memory, although it ran for long with it; and else the limit itself", async () => {
     const site = await running({}, memory(2));
-    const killed = { ...exited(137), message: "killed: out of memory; it restarts after 1 s" };
+    const killed = { ...exited(137), exit: { code: 137, signal: null, oom: true }, message: "killed: out of memory; it restarts after 1 s" };
     await site.fail("web", killed);
     expect(await site.chain("web")).toMatch(/because it needs more memory than it may use \(memory = 2 GiB\)\n\(fault\)$/);
     site.failing.clear();
@@ -126,6 +127,19 @@ undo: aether backup restore --at-index N --only workload/web`);
     await site.pass(300_000);
     await site.fail("web", killed);
     expect(await site.chain("web")).toContain('because a change of web set memory from "2GiB" to "1GiB"');
+  });
+
+  it.each<[Partial<PlacementReport>, string | undefined]>([
+    [{ cause: "timeout", message: "other words" }, "time"],
+    [{ cause: "disk", message: "other words" }, "disk"],
+    [{ message: "it ran into its timeout of 20 s" }, "time"],
+    [{ message: "it has written 9 MiB, more than its disk reservation" }, "disk"],
+    [{ message: "its health check failed: the command exited with code 1: CUDA out of memory" }, undefined],
+    [{ message: "its init failed: the lock ran into its timeout" }, undefined],
+  ])("blames a limit only if its node has enforced it: %j", async (report, limit) => {
+    const site = await running({}, memory(2));
+    await site.fail("web", { ...exited(1), ...report });
+    expect(/it needs more (\w+) than it may use/.exec(await site.chain("web"))?.[1]).toBe(limit);
   });
 
   it("names the commit that brought the change, and undoes it in git", async () => {
@@ -177,10 +191,13 @@ undo: aether backup restore --at-index N --only workload/web`);
     expect(await site.chain("web")).toContain("because volume web.0.data is full");
   });
 
-  it("names the volume for which its agent has stopped it, and no release", async () => {
+  it.each<Partial<PlacementReport>>([
+    { message: "volume web.0.data holds 2 GiB; it starts when there is room" },
+    { message: "other words", cause: "no-room" },
+  ])("names the volume for which its agent has stopped it, and no release: %j", async (report) => {
     const site = await running({}, { volumes });
     site.reportAgent("a1", { volumeUsage: [{ volume: "web.0.data", usedBytes: 2 * GiB }] });
-    await site.fail("web", { ...exited(1), message: "volume web.0.data holds 2 GiB; it starts when there is room" });
+    await site.fail("web", { ...exited(1), ...report });
     expect(await site.chain("web")).toMatch(/web\.0 on a1 is stopped: .*\nbecause volume web\.0\.data is full: .*\n\(fault\)$/);
   });
 

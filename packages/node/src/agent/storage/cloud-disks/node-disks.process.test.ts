@@ -119,7 +119,7 @@ class TestNode {
       launcher: { runs: () => this.isTaskRunning },
       jobs: () => ({ listRunningAt: () => this.jobs }),
       supervisor: () => ({
-        evict: (_task, why) => {
+        evict: (_task, { message: why }) => {
           this.interruptions.push(why);
           this.isTaskRunning = false;
         },

@@ -98,8 +98,8 @@ export class NodeDisks {
           .map((job) => `the job ${job}`),
       ],
       isSpokenFor: (location) => this.#listStorages().some((storage) => storage.location === location),
-      interruptTasks: (location, why) =>
-        this.#listRunningAt(location).forEach(({ id }) => supervisor().evict(id, why, "interrupted")),
+      interruptTasks: (location, message) =>
+        this.#listRunningAt(location).forEach(({ id }) => supervisor().evict(id, { why: "interrupted", message })),
     };
   }
 

@@ -3,7 +3,7 @@
  * cannot make one. The agent stops the volume's writers once it has measured too much, and starts none until the volume fits again.
  */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { awaitsRoomText, fullnessOf } from "@aether/core/internal/storage/volume/fullness";
+import { fullnessOf } from "@aether/core/internal/storage/volume/fullness";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import { hasFilesOnNode } from "@aether/core/internal/workloads/spec/drivers";
@@ -34,7 +34,7 @@ export function volumeFiguresOf(meters: Meters, view: () => View): VolumeFigures
 }
 
 export const waysToRoom = (hasSize: boolean): string =>
-  `${awaitsRoomText}. ${hasSize ? "Raise the size, or delete" : "Delete"} files: aether workload browse --help`;
+  `it starts when there is room. ${hasSize ? "Raise the size, or delete" : "Delete"} files: aether workload browse --help`;
 
 /** Why the instance must not run, or null. */
 export function findExceededLimit(

@@ -15,6 +15,8 @@ import type { Inputs, NetworkJoin, NodeAssignment, Runtime, Task } from "../runt
 export interface StopCause {
   readonly why: "ordered" | "rerun" | "interrupted" | "unhealthy" | "evicted" | "no-room";
   readonly message: string;
+  /** What the report says beside the message. */
+  readonly tag?: PlacementReport["cause"];
 }
 
 export interface TaskRecord {

@@ -37,8 +37,8 @@ export const reasonOf = (error: unknown): string =>
     .trim()
     .toWellFormed();
 
-/** `awaitedService` belongs to the message, so a new message ends it. */
+/** `awaitedService` and `cause` belong to the message, so a new message ends them. */
 export function updateReport(report: PlacementReport, changes: Partial<PlacementReport>): PlacementReport {
-  const { awaitedService: _awaitedService, ...untagged } = report;
+  const { awaitedService: _awaitedService, cause: _cause, ...untagged } = report;
   return { ...(changes.message === undefined ? report : untagged), ...changes };
 }

@@ -33,7 +33,7 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
     cause: null,
     startAt: now,
     readyAt: null,
-    report: updateReport(report, { phase, exit, health, message, restarts }),
+    report: updateReport(report, { phase, exit, health, message, restarts, ...(cause?.tag && { cause: cause.tag }) }),
   });
   // Such a restart ends the row, or the members would take it for one more crash.
   const uncountedRestart = { ...next("restarting"), restartsInRow: 0 };

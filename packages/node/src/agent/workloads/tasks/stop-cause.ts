@@ -22,11 +22,11 @@ export function causeToStop(
 ): StopCause | null {
   if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
   if (lacksLease) return leaseLost;
-  if (isOverdue) return { why: "evicted", message: timeoutText(task) };
+  if (isOverdue) return { why: "evicted", message: timeoutText(task), tag: "timeout" };
   if (wanted === "as-is") return null;
   if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
   if (eviction !== undefined) return eviction;
-  if (healthFault !== undefined) return { why: "unhealthy", message: `its health check failed: ${healthFault}` };
+  if (healthFault !== undefined) return { why: "unhealthy", message: `its health check failed: ${healthFault}`, tag: "unhealthy" };
   return null;
 }
 

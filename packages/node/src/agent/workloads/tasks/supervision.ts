@@ -20,7 +20,7 @@ export interface Supervision {
   findNetworkOwner?(assignment: Assignment): NetworkOwner | undefined;
   /** Whether a later placement of the instance may still get this one's own files. */
   keepsFiles(id: string): boolean;
-  /** Whether the cluster takes reports with `awaitedService` and `restartsInRow`. */
+  /** Whether the cluster takes reports with `awaitedService`, `cause` and `restartsInRow`. */
   tagsCauses(): boolean;
   onReleased(): void;
   onDeleted(id: string): void;

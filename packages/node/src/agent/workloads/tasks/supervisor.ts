@@ -13,7 +13,7 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { pause } from "@aether/system/internal/wait";
 import type { Orders, Work } from "../../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
-import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
+import type { StopCause, StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
 import { Loads } from "./loads.ts";
 import { isLaunched, newRecord, reasonOf } from "./record.ts";
 import { Slots } from "./slots.ts";
@@ -150,8 +150,8 @@ export class Supervisor implements Work {
   }
 
   /** Stops a running task, which has then failed, unless it was only interrupted. */
-  evict(id: string, message: string, why: "evicted" | "no-room" | "interrupted" = "evicted"): void {
-    this.#runners.get(id)?.evict({ why, message });
+  evict(id: string, cause: StopCause): void {
+    this.#runners.get(id)?.evict(cause);
   }
 
   /** The workloads keep running. Resolves after the steps under way. */

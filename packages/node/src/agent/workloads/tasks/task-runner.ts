@@ -200,7 +200,7 @@ export class TaskRunner {
 
   #failIfOverdue(task: Task): Step | undefined {
     if (!this.#state.isOverdue()) return undefined;
-    return () => this.#state.save({}, { phase: "failed", message: timeoutText(task) });
+    return () => this.#state.save({}, { phase: "failed", message: timeoutText(task), cause: "timeout" });
   }
 
   #waitForLease(task: Task): Step | undefined {
@@ -222,7 +222,7 @@ export class TaskRunner {
     return async () => {
       const refusal = (await this.#ports.resources.findRefusal?.(assignment)) ?? null;
       if (refusal === null) return this.#state.save({ awaitsRoom: false });
-      this.#state.report({ message: refusal });
+      this.#state.report({ message: refusal, cause: "no-room" });
       this.#wakeAfter(retryMs);
     };
   }

@@ -58,7 +58,7 @@ export class TaskState {
 
   /** The changes count only once they are stored: a write that fails changes nothing. A save makes the next step due. */
   async save(changes: Partial<TaskRecord>, reported: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
-    await this.#ports.store.save({ ...this.#record, ...changes, report: updateReport(this.#record.report, reported) });
+    await this.#ports.store.save({ ...this.#record, ...changes, report: this.#reportWith(reported) });
     // A check may have changed the report during the write, so `reported` is applied to the report as it is now.
     this.#record = { ...this.#record, ...changes, report: this.#record.report };
     this.report(reported);
@@ -67,11 +67,17 @@ export class TaskState {
 
   report(reported: Partial<PlacementReport>): void {
     const { id, report: before } = this.#record;
-    const report = updateReport(before, reported);
+    const report = this.#reportWith(reported);
     if (isDeepStrictEqual(report, before)) return;
     this.#record = { ...this.#record, report };
     if (report.phase !== before.phase) this.#ports.log.info(`task-${report.phase}`, { task: id, why: report.message });
     this.#ports.onChange();
+  }
+
+  /** A member below level 9 would refuse a whole receipt that has a `cause`. */
+  #reportWith(reported: Partial<PlacementReport>): PlacementReport {
+    const { cause: _cause, ...untagged } = reported;
+    return updateReport(this.#record.report, this.#node.tagsCauses() ? reported : untagged);
   }
 
   remember(changes: Partial<Omit<TaskRecord, "report">>): void {

@@ -39,7 +39,7 @@ it("a task whose disk fails waits for it without a limit, and uses no restart", 
   disk.isMounted = true;
   await pass(1_000);
   disk.isMounted = false;
-  node.supervisor.evict("a", "the disk has failed", "interrupted");
+  node.supervisor.evict("a", { why: "interrupted", message: "the disk has failed" });
   await pass(2 * diskWaitMsMax);
   expect(node.runs()).toBe(false);
   disk.isMounted = true;

@@ -29,7 +29,7 @@ export class CloudDisksHook implements TaskHook {
   }
 
   #wait(disk: string): void {
-    this.#context.state.report({ message: `it waits for ${disk}` });
+    this.#context.state.report({ message: `it waits for ${disk}`, cause: "cloud-disk" });
     this.#context.wakeAfter(diskPollMs);
   }
 }

@@ -1,5 +1,5 @@
 /** Holds a start back while a service that the task uses has no healthy instance. `awaitedService` limits how long that may last. */
-import { awaitedServiceOf } from "@aether/core/internal/workloads/placement/awaited-service";
+import { awaitedServiceOf } from "@aether/core/internal/workloads/placement/causes";
 import type { Task } from "../../runtime/runtime.ts";
 import type { TaskContext } from "../task-context.ts";
 import type { TaskHook } from "./hook.ts";
