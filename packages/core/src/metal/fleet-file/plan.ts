@@ -83,10 +83,7 @@ export function planFleet(world: World, given: FleetSpec, prune: boolean): Fleet
     specsIn(before, kind).map(([name]) => [name, world.get(kinds[kind].table, name)?.index]),
   );
   const warnings = [
-    ...listWarning(
-      removed.map(({ kind, name }) => objectText(kind, name)),
-      "this removes",
-    ),
+    ...warnOfRemovals(changes),
     ...consentWarnings(consents),
     ...(changes.some(({ kind }) => kind === "pools" || kind === "classes") ? nodeWarnings(world, before, after) : []),
   ];
@@ -223,6 +220,11 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
 }
 
 /** One warning that names the first five, or none if there are no names. */
+export function warnOfRemovals(changes: readonly Change[]): readonly string[] {
+  const names = changes.flatMap(({ kind, name, after }) => (after === null ? objectText(kind, name) : []));
+  return listWarning(names, "this removes");
+}
+
 export const listWarning = (names: readonly string[], lead: string): readonly string[] =>
   names.length === 0 ? [] : [`${lead} ${someOf(names)}`];
 

@@ -13,6 +13,9 @@ import type { ObjectKind } from "../object/kind.ts";
 import { idOf, objectText, type Named } from "../object/object.ts";
 import type { Change, PlanFault } from "./shapes.ts";
 
+/** Of the warnings that a git source weighs by its own rules. `pruned-services`: no change of the plan names them. */
+export type WarningKind = "removal" | "pruned-services" | "rollback";
+
 export class Attempt {
   /** The world after all that has been accepted so far. */
   readonly draft: DraftWorld;
@@ -20,6 +23,7 @@ export class Attempt {
   readonly changes: Change[] = [];
   readonly faults: PlanFault[] = [];
   readonly warnings: string[] = [];
+  readonly warningKinds = new Map<string, WarningKind>();
   readonly questions: Question[] = [];
   readonly notes: string[] = [];
   /** Of the events that {@link change} has kept. */
@@ -44,6 +48,11 @@ export class Attempt {
       hint,
       ...(owner !== undefined && { owner }),
     });
+  }
+
+  warn(kind: WarningKind, texts: readonly string[]): void {
+    this.warnings.push(...texts);
+    for (const text of texts) this.warningKinds.set(text, kind);
   }
 
   /** What the store checks before it lets a command be decided. */

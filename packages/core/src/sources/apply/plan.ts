@@ -27,7 +27,7 @@ import type { DeclareOptions, ObjectKind } from "../object/kind.ts";
 import { inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
 import { idOf, objectText, type DeclaredObject, type Named } from "../object/object.ts";
 import { findOwnership } from "../ownership/decide.ts";
-import { Attempt } from "./attempt.ts";
+import { Attempt, type WarningKind } from "./attempt.ts";
 import type { ApplyRequest } from "./commands.ts";
 import { attemptFleet } from "./fleet-step.ts";
 import { withProvidersFirst } from "./order.ts";
@@ -53,6 +53,7 @@ export interface Planned {
   /** To be written only if the plan has no faults. */
   readonly events: readonly DomainEvent[];
   readonly after: World;
+  readonly warningKinds: ReadonlyMap<string, WarningKind>;
 }
 
 /** Events are counted as JSON, which is no smaller than their encoding in the log. The rest is for what an entry has around them. */
@@ -124,7 +125,7 @@ export function* planObjects(
     ...namesField(attempt.draft, deployments, []),
   };
   yield;
-  return { plan, events, after: attempt.draft };
+  return { plan, events, after: attempt.draft, warningKinds: attempt.warningKinds };
 }
 
 function validateRequest({ objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
@@ -184,7 +185,7 @@ function* attemptRemovals(attempt: Attempt, objects: readonly Named[]): Steps<vo
     else removed.push(objectText(object));
     yield;
   }
-  attempt.warnings.push(...listWarning(removed.toReversed(), "this removes"));
+  attempt.warn("removal", listWarning(removed.toReversed(), "this removes"));
 }
 
 /**
@@ -234,13 +235,8 @@ function isUnchanged(kind: ObjectKind, object: DeclaredObject, { world, actor }:
   return stored !== undefined && isSameJson(stored, object.spec) && kind.staysAsRead(world, actor, object.name, stored);
 }
 
-function noteOutcome(
-  { draft, notes, warnings, questions: asked }: Attempt,
-  world: World,
-  { kind, name }: Named,
-  answer: unknown,
-  prune: boolean,
-): void {
+function noteOutcome(attempt: Attempt, world: World, { kind, name }: Named, answer: unknown, prune: boolean): void {
+  const { draft, notes, warnings, questions: asked } = attempt;
   if (kind === workloads.name && world.get(workloads, name)?.row.wanted === "stopped") {
     const isStarted = draft.get(workloads, name)?.row.wanted === "running";
     notes.push(
@@ -263,10 +259,8 @@ function noteOutcome(
           (each) => `${each} is not in the blueprint, and runs on; to stop it: aether app remove ${nameOfWorkload(world, each)}`,
         )),
   );
-  warnings.push(
-    ...listWarning(prune ? left : [], `this removes from ${name}:`),
-    ...listWarning(replaced.map(releaseTitle), "this rolls back"),
-  );
+  attempt.warn("pruned-services", listWarning(prune ? left : [], `this removes from ${name}:`));
+  attempt.warn("rollback", listWarning(replaced.map(releaseTitle), "this rolls back"));
 }
 
 const tooLarge = reject(

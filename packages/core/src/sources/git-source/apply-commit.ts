@@ -80,7 +80,7 @@ function concludeCommit(world: World, source: GitSource, command: Apply, planned
     notes: cutLines([
       ...notes,
       ...command.notes,
-      ...planned.plan.warnings.filter((text) => text.startsWith("this removes from")),
+      ...planned.plan.warnings.filter((text) => planned.warningKinds.get(text) === "pruned-services"),
       ...noteStakes(world, source, stakes),
     ]),
   };

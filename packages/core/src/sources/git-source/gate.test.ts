@@ -192,3 +192,26 @@ it("a commit that shrinks a volume is told to keep its size and its name", () =>
   const hint = 'keep size = "1GiB", and keep its name: a volume of another name starts empty';
   expect(send("revert", smaller)).toMatchObject({ answer: { faults: [{ hint }] } });
 });
+
+describe("a warning that a person at a terminal would be asked about", () => {
+  const shop = blueprintText("shop", "", "web");
+
+  it("of a pruned service is a note, and no reason to wait", () => {
+    const { commit, shown } = following({ "shop.toml": `${shop}[[services]]\nname = "mail"\ncommand = ["serve"]\n` });
+    commit("prune", { "shop.toml": shop });
+    const { reasons, plan } = shown().waiting!;
+    expect(plan.notes).toEqual(["this removes from shop: mail"]);
+    expect(reasons).not.toContain("this removes from shop: mail");
+  });
+
+  it("of a pruned class of machines waits for nobody", () => {
+    const { commit } = following({ "fleet.toml": "[classes.small]" });
+    expect(commit("prune", {})).toBe("GitCommitApplied");
+  });
+
+  it("of a replaced release waits for nobody", () => {
+    const { commit } = following({});
+    const commits = ["cpu = 1", "cpu = 2"].map((more) => commit(more, { "shop.toml": blueprintText("shop", more) }));
+    expect(commits).toEqual(["GitCommitApplied", "GitCommitApplied"]);
+  });
+});

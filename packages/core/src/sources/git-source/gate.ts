@@ -54,7 +54,7 @@ function findGateReasons(
   world: World,
   { id, row }: GitSource,
   { descends, base, mentions = [] }: typeof ApplyGitCommit.Type,
-  { plan, events }: Planned,
+  { plan, events, warningKinds }: Planned,
 ): readonly string[] {
   const objects = plan.changes.filter(({ action }) => action === "remove");
   // An application counts as its services, so that emptying a blueprint is a mass removal too.
@@ -78,7 +78,7 @@ function findGateReasons(
           `it removes ${object.replace("/", " ")}, whose name is in ${file}, which is left out as another tool's`,
       ),
     // What `aether apply` would ask a person, such as a consent to wipe disks. Removals are counted above, and a commit may replace a release.
-    ...[...plan.warnings, ...(plan.rollouts ?? [])].filter((warning) => !/^this (?:removes|rolls back)\b/.test(warning)),
+    ...[...plan.warnings, ...(plan.rollouts ?? [])].filter((warning) => !warningKinds.has(warning)),
   ];
   return [...new Set(reasons.filter((reason) => reason !== false))];
 }

@@ -84,7 +84,7 @@ export function* planCommit(
   const moved = Array.from(handovers.heirs, ([id, heir]) => `${objectText(parseId(id))} has moved to git source ${heir}`);
   const staging = secrets.changes.flatMap(({ name }) => stageSecret(world, name, planned.events));
   return {
-    after: planned.after,
+    ...planned,
     held: overrides.held,
     plan: {
       ...plan,
