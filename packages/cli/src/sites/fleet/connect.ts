@@ -47,18 +47,11 @@ async function addAtHub(site: Connection, hub: string, call: Invocation, shell: 
   const add = async ({ api, context }: Connection) => {
     if (context.cluster.id === site.context.cluster.id)
       throw usage(`${hub} is the site itself`, "name the site too: aether --context SITE site connect HUB");
-    await clientOf(api)
-      .sites.add(name, once({ body: { envelope, replace: call.switched("replace") } }))
-      .catch(withReplaceHint);
+    await clientOf(api).sites.add(name, once({ body: { envelope, replace: call.switched("replace") } }));
     // Read after the request, with which the context has followed a rotation.
     return { addresses: context.endpoints.map(agentAddressOf), ca: await readCa(context.ca) };
   };
   return withConnection({ ...call, text }, shell, add);
-}
-
-function withReplaceHint(error: unknown): never {
-  if (!(error instanceof Failure) || !error.hint.endsWith("--replace")) throw error;
-  throw new Failure(error.code, error.message, "if this is the site that counts now, add --replace", error.reason);
 }
 
 /** Only CAs are taken from the file, so an access file's key never leaves this computer. */

@@ -58,7 +58,10 @@ function decideAdd(world: World, { id, envelope, replace }: typeof commands.AddS
   if (!isSignedBy(envelope, statement.keys)) return altered;
   if (statement.clusterId === theCluster(world)?.row.clusterId)
     return reject("invalid", `${id} is this cluster itself`, "name the hub: aether --context HUB site add FILE");
-  if (isKnown !== undefined && replace !== true) return decideReport(world, id, envelope, "file", context.at);
+  if (isKnown !== undefined && replace !== true) {
+    const decision = decideReport(world, id, envelope, "file", context.at);
+    return "rejected" in decision ? { ...decision, hint: "if this is the site that counts now, add --replace" } : decision;
+  }
   if (isKnown === undefined && world.count(sites) >= sitesMax)
     return reject("too_many", `a hub has at most ${sitesMax} sites`, "connect this one to another hub");
   // The identity is written even if it stays: its new index voids the heartbeats that members remember.

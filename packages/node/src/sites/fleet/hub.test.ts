@@ -267,6 +267,14 @@ describe("a site that is not what it was", () => {
 });
 
 describe("a stranger", () => {
+  it.each([
+    ["AddSite", "if this is the site that counts now, add --replace"],
+    ["ImportSiteSummary", "if this is the site that counts now: aether site add FILE --replace"],
+  ])("is refused by %s with a hint that fits the command", (type, hint) => {
+    const envelope = site.copy({ keys: [makeSiteKey()], index: 1 }).seal(null);
+    expect(hub.decide({ type, id: "shop-1", envelope, replace: false }, operator)).toMatchObject({ hint });
+  });
+
   it("with the site's name changes nothing, and raises no doubt, also with a signature added to the site's", async () => {
     const stranger = site.copy({ keys: [makeSiteKey()], index: 1 });
     expect(await hub.hear(stranger)).toBe(await hub.hear(new SimulatedSite("shop-2")));
