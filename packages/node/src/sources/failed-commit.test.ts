@@ -90,6 +90,17 @@ describe("the last lines of a release that crashes", () => {
       applied: { lastLines },
     });
     expect(fleet.newestStatus).toBe("worker-r2.0 failed: starting | no queue");
+    expect(fleet.source.applied).not.toHaveProperty("isRolledBackInPlace");
+  });
+
+  it("are of the previous log after a rollback in place", async () => {
+    const fleet = new Fleet();
+    await fleet.commit("one", database());
+    await fleet.pass(14_000);
+    fleet.reportOf = ({ row }) => (row.revision === 2 ? crash("cannot open data") : {}) as never;
+    await fleet.commit("two", database('memory = "1GiB"'));
+    await fleet.pass(120_000);
+    expect(fleet.source.applied).toMatchObject({ lastLines: { workload: "db" }, isRolledBackInPlace: true });
   });
 
   it("stay out of the status of a source without --forge-logs", async () => {

@@ -42,3 +42,14 @@ it.each([
   const refused = { commit: shown.applied!.commit, since: 0, faults: [{ message: "--age-key is no key", hint: "", ...more }] };
   await expect(sync({ ...shown, state: "refused", refused })).rejects.toMatchObject({ code: exit.rejected, hint });
 });
+
+it.each([
+  [{ isRolledBackInPlace: true } as const, "aether logs db --previous"],
+  [{}, "aether logs db"],
+])("a rollback with %j leads to '%s'", async (more, command) => {
+  const { shown } = applied();
+  const { workload: _workload, fullName: _fullName, ...commit } = shown.applied!;
+  const lastLines = { instance: "db.0", workload: "db", lines: ["cannot open data"] };
+  const failed = sync({ ...shown, state: "failed", applied: { ...commit, lastLines, ...more } });
+  await expect(failed).rejects.toMatchObject({ hint: `push one that corrects it; see: ${command}` });
+});

@@ -62,11 +62,7 @@ export async function followSource(api: Api, name: string, done: string | null, 
 function logsCommand({ applied }: GitSourceShown): string | undefined {
   if (applied?.workload !== undefined) return `aether logs ${applied.fullName ?? applied.workload}`;
   if (applied?.lastLines === undefined) return undefined;
-  const { workload } = applied.lastLines;
-  // The reason begins with the deployment. In place its service and its workload have one id, and the earlier release runs there again.
-  const service = /^release \d+ of (\S+) was rolled back/.exec(applied.reason)?.[1];
-  const name = applied.fullName ?? workload;
-  return `aether logs ${name}${service === workload || service === name ? " --previous" : ""}`;
+  return `aether logs ${applied.fullName ?? applied.lastLines.workload}${applied.isRolledBackInPlace ? " --previous" : ""}`;
 }
 
 type Explain = (name: string, source: GitSourceShown) => readonly [ExitCode, string, string];

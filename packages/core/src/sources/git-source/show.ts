@@ -1,6 +1,7 @@
 /** A git source, as the API gives it. */
 import * as Schema from "effect/Schema";
 import { NullOr, String as Text, Struct } from "effect/Schema";
+import { services } from "../../delivery/application/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
@@ -48,6 +49,8 @@ export const GitSourceShown = named(
         fullName: Schema.optionalKey(Text),
         /** Of an instance that keeps it from being healthy. */
         lastLines: Schema.optionalKey(LastLinesShown),
+        /** The earlier release runs in that workload again, so `lastLines` are of its previous log. */
+        isRolledBackInPlace: Schema.optionalKey(Schema.Literal(true)),
       }),
     ),
     /** The newest commit, if it was refused. */
@@ -120,7 +123,10 @@ function showApplied(world: World, source: GitSource, now: number): GitSourceSho
   const lastLines = findCommitLines(world, source, found);
   const workload = found.workload ?? lastLines?.workload;
   const name = workload === undefined ? {} : fullNameField(world, workload);
-  return { commit, at, index, plan, ...found, ...name, ...(lastLines && { lastLines }) };
+  // Lines without a failing workload are a rollback's. In place, a service and its workload have one id.
+  const isInPlace = found.workload === undefined && workload !== undefined && world.get(services, workload) !== undefined;
+  const lines = { ...(lastLines && { lastLines }), ...(isInPlace && { isRolledBackInPlace: true as const }) };
+  return { commit, at, index, plan, ...found, ...name, ...lines };
 }
 
 function findState(
