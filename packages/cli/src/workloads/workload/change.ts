@@ -1,7 +1,8 @@
 import type { OrderKind } from "@aether/core/internal/delivery/application/events";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import { readTarget } from "../exec/instances.ts";
+import { readTarget, splitTarget } from "../exec/instances.ts";
 import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { typedArgument, type Invocation, type Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -14,8 +15,8 @@ import { orderServices } from "./service-order.ts";
 type Verb = "stop" | "start" | "restart" | "recover" | "remove";
 
 /** `aether workload stop|start|restart|recover NAME`. The first three also take a service, or one instance. */
-export const run: Run = (call, shell) =>
-  withWorkloads(call, shell, async (connection) => {
+export const run: Run = (call, shell) => {
+  const change = async (connection: Connection): Promise<number> => {
     const { api } = connection;
     const given = call.arg("workload");
     const verb = call.command.path[1] as Verb;
@@ -40,7 +41,10 @@ export const run: Run = (call, shell) =>
       printResult(call, shell, workload, `${name} is ${workload.state}${next}`);
     }
     return exit.done;
-  });
+  };
+  // Only the name before the dot can be misspelt. The cluster's refusal of a missing instance has its own hint.
+  return withWorkloads(call, shell, change, splitTarget(call.arg("workload")).name);
+};
 
 function refuseEmptyWhole(call: Invocation): void {
   if (call.command.path[1] === "stop" || !call.switched("empty")) return;

@@ -116,6 +116,7 @@ describe("workloads", { timeout: 180_000 }, () => {
     });
     expect((await aether("__complete workload he")).stdout).toBe("hello\n");
     expect((await aether("workload stop helo", 3)).stderr).toContain("did you mean hello?");
+    expect((await aether("workload stop hello.7", 3)).stderr).toMatch(/no instance 7\n.*see: aether workload show hello/);
   });
 
   it("run on while a change cannot start, and taking it back restarts nothing", async () => {
