@@ -30,7 +30,7 @@ import { repeat } from "./repeat.ts";
 import { NodeVolumes } from "./storage/node-volumes.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
 import type { PortClaims } from "./workloads/resources/addresses.ts";
-import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
+import { DiskPressure, isWatched, overReservation } from "./workloads/resources/disk-pressure.ts";
 import { guardMetadata, type MetadataGuard } from "./workloads/metadata/guard.ts";
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
 import { engineRules } from "./workloads/runtime/container/engine-rules.ts";
@@ -350,10 +350,8 @@ export class NodeWork implements Work {
   }
 
   async checkDiskUse(): Promise<void> {
-    for (const { task, bytes } of await this.meter.measureFolders(this.#supervisor.tasks, this.#view)) {
-      const message = `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`;
-      this.#supervisor.evict(task.id, { why: "evicted", message, tag: "disk" });
-    }
+    for (const { task, bytes } of await this.meter.measureFolders(this.#supervisor.tasks, this.#view))
+      this.#supervisor.evict(task.id, overReservation(bytes));
     for (const task of this.#listDiskUsers()) {
       const message = findExceededLimit(this.#figures, task);
       if (message !== null) this.#supervisor.evict(task.id, { why: "no-room", message, tag: "no-room" });

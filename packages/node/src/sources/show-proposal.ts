@@ -99,7 +99,7 @@ function* hidePlan(
   { author, request }: OpenProposal,
   planned: Planned,
   context: DecideContext,
-): Steps<Omit<Planned, "events"> | Rejection> {
+): Steps<Pick<Planned, "plan" | "after"> | Rejection> {
   if (operatorOf(world, author)?.role !== "operator") return yield* planForViewer(registry, world, request, context);
   return { ...planned, plan: { ...planned.plan, changes: planned.plan.changes.map(hideChange) } };
 }

@@ -45,7 +45,9 @@ export const agentRules = [
   commands.LeaveAgent.decidedBy(withRow(decideLeave)),
   commands.LabelAgent.decidedBy(withRow(decideLabel)),
   commands.DrainAgent.decidedBy(
-    withRow((row, { id, reason }, world, { actor }) => decideAgentDrain(id, row, reasonToStore(actor, reason), needsEvacuation(world, id))),
+    withRow((row, { id, reason }, world, { actor }) =>
+      decideAgentDrain(id, row, reasonToStore(actor, reason), needsEvacuation(world, id)),
+    ),
   ),
   commands.DrainWithin.decidedBy((world, command, context) => decideNodeDrain(world, command, context)),
   commands.DrainWithVolumes.decidedBy(decideDrainWithVolumes),

@@ -199,7 +199,9 @@ const awaitedDisk: Rule<Failure> = ({ placement: { id, row }, report }, inquiry)
   if (wait !== undefined) return fault(link(`placement/${id}`, wait), isTenant(inquiry) ? askOperator : "aether health");
   if (causeOf(report) !== "cloud-disk" || !isActive(row)) return undefined;
   const disks = disksOfPlacement(inquiry.world, row);
-  const unmounted = disks.find(({ row: { attachment } }) => attachment?.node !== row.node || answerOf(attachment)?.state !== "mounted");
+  const unmounted = disks.find(
+    ({ row: { attachment } }) => attachment?.node !== row.node || answerOf(attachment)?.state !== "mounted",
+  );
   const disk = unmounted ?? disks[0];
   return disk && explainArrivingDisk(disk, row.node, inquiry);
 };

@@ -23,7 +23,7 @@ export function* planForViewer(
   world: World,
   request: PlanRequest,
   context: DecideContext,
-): Steps<Omit<Planned, "events"> | Rejection> {
+): Steps<Pick<Planned, "plan" | "after"> | Rejection> {
   const withoutGuesses = mapRequest(world, context.actor, request, (pair) =>
     looksAlike(pair) ? pair.present : asNewValue(pair),
   );

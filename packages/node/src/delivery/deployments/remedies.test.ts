@@ -75,9 +75,15 @@ it("a path that another client has not normalised is refused", async () => {
 });
 
 it.each([
-  [{ message: "its health check failed: status 500; it restarts after 2 s" }, "was restarted twice: its health check failed: status 500"],
+  [
+    { message: "its health check failed: status 500; it restarts after 2 s" },
+    "was restarted twice: its health check failed: status 500",
+  ],
   [{ message: "other words", cause: "unhealthy" }, "was restarted twice: other words"],
-  [{ message: "its health check has not passed: refused", phase: "running", health: "unknown" }, "was restarted twice: its health check has not passed: refused"],
+  [
+    { message: "its health check has not passed: refused", phase: "running", health: "unknown" },
+    "was restarted twice: its health check has not passed: refused",
+  ],
   [{ message: "exited with code 1" }, "crashed twice: exited with code 1"],
 ] as const)("a failing health check is not called a crash: %j", async (report, words) => {
   const site = await servingSite();

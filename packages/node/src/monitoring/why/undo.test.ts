@@ -115,7 +115,11 @@ describe("a completed release", () => {
     await site.pass(120_000);
     await site.deploy(serviceText(2, 'memory = "64MiB"'));
     await site.pass(120_000);
-    const killed = { ...exited(137), exit: { code: 137, signal: null, oom: true }, message: "killed: out of memory; it restarts after 1 s" };
+    const killed = {
+      ...exited(137),
+      exit: { code: 137, signal: null, oom: true },
+      message: "killed: out of memory; it restarts after 1 s",
+    };
     await site.fail("web-r2", killed);
     expect((await site.ask("shop")).undo).toBe("aether app rollback shop/web");
     site.failing.set("web-r3", unready("not yet"));

@@ -119,7 +119,11 @@ undo: aether backup restore --at-index N --only workload/web`);
 
   it("names a lowered limit of memory, although it ran for long with it; and else the limit itself", async () => {
     const site = await running({}, memory(2));
-    const killed = { ...exited(137), exit: { code: 137, signal: null, oom: true }, message: "killed: out of memory; it restarts after 1 s" };
+    const killed = {
+      ...exited(137),
+      exit: { code: 137, signal: null, oom: true },
+      message: "killed: out of memory; it restarts after 1 s",
+    };
     await site.fail("web", killed);
     expect(await site.chain("web")).toMatch(/because it needs more memory than it may use \(memory = 2 GiB\)\n\(fault\)$/);
     site.failing.clear();
@@ -136,9 +140,9 @@ undo: aether backup restore --at-index N --only workload/web`);
     [{ message: "it has written 9 MiB, more than its disk reservation" }, "disk"],
     [{ message: "its health check failed: the command exited with code 1: CUDA out of memory" }, undefined],
     [{ message: "its init failed: the lock ran into its timeout" }, undefined],
-  ])("blames a limit only if its node has enforced it: %j", async (report, limit) => {
+  ])("blames a limit only if its node has enforced it: %j", async (state, limit) => {
     const site = await running({}, memory(2));
-    await site.fail("web", { ...exited(1), ...report });
+    await site.fail("web", { ...exited(1), ...state });
     expect(/it needs more (\w+) than it may use/.exec(await site.chain("web"))?.[1]).toBe(limit);
   });
 
@@ -194,10 +198,10 @@ undo: aether backup restore --at-index N --only workload/web`);
   it.each<Partial<PlacementReport>>([
     { message: "volume web.0.data holds 2 GiB; it starts when there is room" },
     { message: "other words", cause: "no-room" },
-  ])("names the volume for which its agent has stopped it, and no release: %j", async (report) => {
+  ])("names the volume for which its agent has stopped it, and no release: %j", async (state) => {
     const site = await running({}, { volumes });
     site.reportAgent("a1", { volumeUsage: [{ volume: "web.0.data", usedBytes: 2 * GiB }] });
-    await site.fail("web", { ...exited(1), ...report });
+    await site.fail("web", { ...exited(1), ...state });
     expect(await site.chain("web")).toMatch(/web\.0 on a1 is stopped: .*\nbecause volume web\.0\.data is full: .*\n\(fault\)$/);
   });
 

@@ -16,6 +16,7 @@ import { hasDisk } from "../../storage/drivers/limited-folder.ts";
 import { waysToRoom, type VolumeFigures } from "../../storage/volumes/limits.ts";
 import { measureFolders } from "../bid/meter.ts";
 import type { Task } from "../runtime/runtime.ts";
+import type { StopCause } from "../tasks/ports.ts";
 import { isInNodeFolder, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 /** Shares of the file system: it is under pressure with less than `free`, and a tenant is to blame from `excess` on. */
@@ -217,4 +218,12 @@ async function measureExcesses<A extends Allowance>(allowances: readonly A[]): P
     const excessBytes = allowance.folders.reduce((sum, folder) => sum + (sizes.get(folder) ?? 0), 0) - allowance.bytes;
     return excessBytes > 0 ? { ...allowance, disk, excessBytes, share: excessBytes / diskBytes, diskBytes, freeBytes } : [];
   });
+}
+
+export function overReservation(bytes: number): StopCause {
+  return {
+    why: "evicted",
+    message: `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`,
+    tag: "disk",
+  };
 }

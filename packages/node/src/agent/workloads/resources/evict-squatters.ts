@@ -1,7 +1,6 @@
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { Launcher } from "../runtime/launcher.ts";
 import { findSquatters } from "../runtime/port-filter.ts";
-import type { Task } from "../runtime/runtime.ts";
 import type { Supervisor } from "../tasks/supervisor.ts";
 
 /** Kills tenants' processes that have bound this template's fixed ports. They get no grace period, since they have chosen its length. */

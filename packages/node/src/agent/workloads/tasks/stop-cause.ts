@@ -26,7 +26,8 @@ export function causeToStop(
   if (wanted === "as-is") return null;
   if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
   if (eviction !== undefined) return eviction;
-  if (healthFault !== undefined) return { why: "unhealthy", message: `its health check failed: ${healthFault}`, tag: "unhealthy" };
+  if (healthFault !== undefined)
+    return { why: "unhealthy", message: `its health check failed: ${healthFault}`, tag: "unhealthy" };
   return null;
 }
 
