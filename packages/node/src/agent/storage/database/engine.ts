@@ -9,7 +9,10 @@ export interface Engine {
   readonly logFolder?: string;
   /** Whether this is its data folder, and of which version. `folder` is a path on the node. */
   recognise(folder: string): Promise<Omit<Database, "path"> | null>;
-  /** Why its own programs cannot copy this server, with the remedy, or null. It rejects while the server does not answer. */
+  /**
+   * Why its own programs cannot copy this server, with the remedy, or null. It rejects while the server does not answer, and with `NoLogin`
+   * for an obstacle that leaves the log's files of use.
+   */
   findObstacle(server: Server): Promise<string | null>;
   /** Why the log cannot be copied although base backups can be made, with the remedy, or null. */
   findLogObstacle?(server: Server): Promise<string | null>;
@@ -27,9 +30,9 @@ export interface Engine {
   readonly markLog?: (folder: string, cursor: string) => Promise<LogMark | null>;
   /**
    * `readLog` from the log's files alone, for a server that is down and may never start again. `folder` is a path on the node. Null unless
-   * they continue `cursor`, and are undamaged up to their end.
+   * they continue `cursor`.
    */
-  readonly readLogFiles?: (folder: string, cursor: string) => Promise<LogChanges | null>;
+  readonly readLogFiles?: (folder: string, cursor: string) => Promise<LogRest | null>;
   /** The repository has the log up to `cursor`. */
   releaseLog(server: Server, cursor: string): Promise<void>;
   /** For a server that keeps its log from its start, also if `readLog` is never called. It follows each round, however that has ended. */
@@ -125,6 +128,11 @@ export interface LogChanges {
   readonly cursor: string;
   /** Each transaction that was acknowledged up to this time lies before `cursor`. */
   readonly at: number;
+}
+
+export interface LogRest extends LogChanges {
+  /** The place of the damage at which the ranges end. `at` is then the time of the last commit before that, or 0 if there is none. */
+  readonly damagedAt?: string;
 }
 
 /** An engine calls one of the two `store` functions, once. */

@@ -303,6 +303,45 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     expect(node.receipt).toMatchObject({ obstacle: null, log: { kind: "behind" } });
   });
 
+  it("is copied to its end if damage reads like a refused login", async () => {
+    const node = await Node.start();
+    await node.noteBaseBackup();
+    let damagedAt = 0;
+    await node.whileNoRoundRuns(async () => {
+      await node.postgres.sql("create table rows as select 1 n; update pg_authid set rolname = 'lost' where rolsuper");
+      damagedAt = Date.now();
+    });
+    await expect.poll(() => node.receipt?.spans[0]?.until, soon).toBeGreaterThan(damagedAt + 1_000);
+    expect(node.receipt?.obstacle).toContain("no superuser can log in");
+    await expect.poll(() => node.isIdleFor(4 * watchTimes.roundMs), soon).toBe(true);
+  });
+
+  it("is copied up to a damaged record, and says so", async () => {
+    const node = await Node.start();
+    await node.noteBaseBackup();
+    const sound = { from: 0, until: 0 };
+    await node.whileNoRoundRuns(async () => {
+      sound.from = Date.now();
+      await node.postgres.sql("create table rows as select 'sound' note");
+      sound.until = Date.now();
+      await node.postgres.sql("insert into rows values ('the damaged row')");
+      const name = await node.postgres.sql("select pg_walfile_name(pg_current_wal_lsn())");
+      await node.postgres.stop("immediate");
+      const path = join(node.postgres.folder, "pg_wal", name);
+      const segment = fs.readFileSync(path);
+      fs.writeFileSync(path, segment.with(segment.indexOf("the damaged row"), 0));
+      node.isTaskRunning = false;
+    });
+    await expect.poll(() => node.receipt?.log, soon).toEqual({ kind: "behind", why: expect.stringContaining("damaged at") });
+    await node.databases.flush(volume, "restore", never);
+    expect(node.receipt?.spans[0]?.until).toBeGreaterThan(sound.from);
+    expect(node.receipt?.spans[0]?.until).toBeLessThanOrEqual(sound.until);
+
+    await node.postgres.start();
+    node.isTaskRunning = true;
+    await expect.poll(() => node.receipt?.log, soon).toEqual({ kind: "copying" });
+  });
+
   it("gets nothing from a volume that has begun empty", async () => {
     const node = await Node.start();
     await node.noteBaseBackup();

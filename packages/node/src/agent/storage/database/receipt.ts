@@ -30,7 +30,7 @@ export function nextReceipt(last: DatabaseReport | undefined, seen: Observation,
 
 function essenceOf({ log, spans, ...rest }: DatabaseReport): unknown {
   const hasFault = log.kind === "behind" && log.why !== slowCopy;
-  // Nobody can infer the end of a log that has come to a halt.
-  const endedSpans = hasFault || log.kind === "stopped" ? spans : spans.slice(0, -1);
+  // Nobody can infer the end of a log that has come to a halt, or that is copied only from its files.
+  const endedSpans = hasFault || log.kind === "stopped" || log.kind === "off" ? spans : spans.slice(0, -1);
   return { ...rest, log: log.kind, hasFault, endedSpans, lastFrom: spans.at(-1)?.from ?? null };
 }

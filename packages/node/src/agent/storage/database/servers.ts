@@ -10,6 +10,7 @@ import { fillWord } from "../../workloads/runtime/references.ts";
 import { listDataFolders } from "./data-folders.ts";
 import type { Engine, Server } from "./engine.ts";
 import { engines } from "./engines.ts";
+import { NoLogin } from "./no-login.ts";
 import type { DatabasePorts, Mount, RunningDatabase } from "./ports.ts";
 
 /** A data folder, and a task that sees it. */
@@ -20,7 +21,8 @@ export interface Place {
   readonly inside: string;
 }
 
-export type Found = Place & Pick<RunningDatabase, "obstacle">;
+/** `isLockedOut`: the obstacle is a `NoLogin`. */
+export type Found = Place & Pick<RunningDatabase, "obstacle"> & { readonly isLockedOut?: true };
 
 const answerMs = 30_000;
 
@@ -44,10 +46,14 @@ export async function findServer(ports: DatabasePorts, places: readonly Place[],
   let hindered: Found | null = null;
   for (const place of places.filter(({ mount }) => ports.launcher.runs(mount.task))) {
     const inTime = AbortSignal.any([signal, AbortSignal.timeout(answerMs)]);
-    const obstacle = await useServer(ports, place, inTime, (server) => place.engine.findObstacle(server)).catch(() => undefined);
+    const found = await useServer(ports, place, inTime, (server) => place.engine.findObstacle(server)).then(
+      (obstacle): Found => ({ ...place, obstacle }),
+      (error: unknown): Found | null =>
+        error instanceof NoLogin ? { ...place, obstacle: error.message, isLockedOut: true } : null,
+    );
     signal.throwIfAborted();
-    if (obstacle === null) return { ...place, obstacle };
-    if (obstacle !== undefined) hindered ??= { ...place, obstacle };
+    if (found?.obstacle === null) return found;
+    hindered ??= found;
   }
   return hindered;
 }

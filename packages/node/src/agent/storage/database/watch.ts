@@ -51,7 +51,7 @@ export class DatabaseWatch {
   #copy: LogCopy | undefined;
   /** It runs from the first copy of a log that needs marks, until the watch closes. */
   #marking: Promise<void> | undefined;
-  /** When a round first found the server down, by the wall clock, as the times of pieces are. */
+  /** When a round first found the server down or locked, by the wall clock, as the times of pieces are. */
   #downSince: number | undefined;
   /** The beginning of the last round that left nothing to copy. */
   #currentAt = performance.now();
@@ -170,6 +170,7 @@ export class DatabaseWatch {
       await this.#copyFiles(copy, purpose).catch(() => undefined);
       throw error;
     });
+    if (found.isLockedOut) return this.#copyFiles(copy, purpose);
     this.#downSince = undefined;
     const { boundLog } = found.engine;
     try {
@@ -209,7 +210,8 @@ export class DatabaseWatch {
     this.#downSince ??= Date.now();
     // The folder is not held open while a silent store is awaited, because the volume may be about to be unmounted.
     await copy?.open();
-    if (copy === undefined || mount === undefined || database === undefined || this.#found?.obstacle != null) return;
+    const isHindered = this.#found?.obstacle != null && !this.#found.isLockedOut;
+    if (copy === undefined || mount === undefined || database === undefined || isHindered) return;
     const engine = engineOf(database);
     // A restore takes whole seconds, so the log must reach the one after the last commit.
     const dueAt = Math.max(this.#downSince + 1_000, this.#order?.flushUntil ?? 0, purpose === "restore" ? Date.now() : 0);
@@ -277,6 +279,10 @@ export class DatabaseWatch {
 
   get #logState(): LogState {
     if (this.#copy === undefined || this.#found?.obstacle != null) return { kind: "off" };
+    const { damagedAt } = this.#copy;
+    // The files of a server that still writes may seem damaged for a moment.
+    if (damagedAt !== undefined && (this.#isStopped || this.#lagMs > watchTimes.lagMs))
+      return { kind: "behind", why: `it is damaged at ${damagedAt}, so a restore has only the commits before that` };
     if (this.#isStopped) return { kind: "stopped" };
     if (this.#lagMs > watchTimes.lagMs) return { kind: "behind", ...(this.#fault ?? { why: slowCopy }) };
     // A server that has just been started may not answer yet.

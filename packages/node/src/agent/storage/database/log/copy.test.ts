@@ -1,6 +1,6 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { formatPieceName, makePiece, type Piece } from "@aether/core/internal/storage/database/pieces";
-import type { Engine, LogMark, Server } from "../engine.ts";
+import type { Engine, LogMark, LogRest, Server } from "../engine.ts";
 import { mariadb } from "../mariadb/engine.ts";
 import { LogCopy } from "./copy.ts";
 import type { LogStore } from "./store.ts";
@@ -50,7 +50,7 @@ it("adds nothing from the files of a log that the server had left, as for one of
 });
 
 /** A log whose only piece is of the first second, and whose files have nothing more at the twentieth. */
-function idleFiles(wasBroken: boolean) {
+function idleFiles(wasBroken: boolean, found: Partial<LogRest> = {}) {
   const first = makePiece(undefined, { at: 1_000, link: { kind: "begins" } }, "00000000");
   const pieces = [first];
   const store: Pick<LogStore, "list" | "readCursor" | "put"> = {
@@ -58,13 +58,16 @@ function idleFiles(wasBroken: boolean) {
     readCursor: async () => "log 1",
     put: async (piece) => void pieces.push(piece),
   };
-  const engine: Engine = {
-    ...mariadb,
-    markLog: async () => null,
-    readLogFiles: async (_folder, cursor) => ({ link: { kind: "continues" }, ranges: [], cursor, at: 20_000 }),
-  };
+  const readLogFiles = vi.fn<NonNullable<Engine["readLogFiles"]>>(async (_folder, cursor) => ({
+    link: { kind: "continues" },
+    ranges: [],
+    cursor,
+    at: 20_000,
+    ...found,
+  }));
+  const engine: Engine = { ...mariadb, markLog: async () => null, readLogFiles };
   const copy = new LogCopy({ location: "/backups", bases: [], openStore: async () => store as LogStore }, wasBroken);
-  return { pieces, copyFiles: (dueAt: number) => copy.copyFiles(engine, "/data", dueAt) };
+  return { pieces, readLogFiles, copyFiles: (dueAt: number) => copy.copyFiles(engine, "/data", dueAt) };
 }
 
 it("claims no more idle time than is due, because a standby may have taken over since", async () => {
@@ -78,4 +81,26 @@ it("adds nothing from the files of a log that was broken before the agent starte
   const { pieces, copyFiles } = idleFiles(true);
   await copyFiles(3_000);
   expect(pieces).toHaveLength(1);
+});
+
+it("reads the files once for a piece, and follows a piece that another node has stored meanwhile", async () => {
+  const { pieces, readLogFiles, copyFiles } = idleFiles(false);
+  await copyFiles(3_000);
+  expect(readLogFiles).toHaveBeenCalledOnce();
+  pieces.push(makePiece(pieces.at(-1), { at: 9_000, link: { kind: "continues" } }, "11111111"));
+  await copyFiles(5_000);
+  expect(pieces.map(({ at }) => at)).toEqual([1_000, 3_000, 9_000]);
+});
+
+it("claims no idle time from damaged files", async () => {
+  const { pieces, copyFiles } = idleFiles(false, { damagedAt: "log 1" });
+  await copyFiles(3_000);
+  expect(pieces).toHaveLength(1);
+});
+
+it("dates the rows before a damage after the last piece, although they have begun before it", async () => {
+  const ranges = [{ name: "log", path: "/data/log", from: 1, to: 2 }];
+  const { pieces, copyFiles } = idleFiles(false, { ranges, at: 0, damagedAt: "log 2" });
+  await copyFiles(3_000);
+  expect(pieces.map(({ at }) => at)).toEqual([1_000, 1_001]);
 });

@@ -10,7 +10,7 @@ import type { Span } from "@aether/core/internal/storage/database/kinds";
 import type { Piece } from "@aether/core/internal/storage/database/pieces";
 import { explainSilentStore, JobFault } from "../../backup/job-fault.ts";
 import { lacksRepository } from "../../backup/restic.ts";
-import type { Engine, LogChanges, Server } from "../engine.ts";
+import type { Engine, LogChanges, LogRest, Server } from "../engine.ts";
 import type { FlushPurpose } from "../ports.ts";
 import { Idleness } from "./idleness.ts";
 import { LogMarks } from "./marks.ts";
@@ -33,6 +33,8 @@ const probeMs = 60_000;
 const programMsMax = 120_000;
 
 export class LogCopy {
+  /** Where the last reading of the log's files has met damage. */
+  damagedAt: string | undefined;
   readonly #closing = new AbortController();
   readonly #idleness = new Idleness();
   readonly #marks = new LogMarks();
@@ -97,22 +99,19 @@ export class LogCopy {
 
   /** Copies the rest of the log of a server that is down. Even if there is none, a piece is stored unless the log reaches `dueAt`. */
   async copyFiles(engine: Engine, folder: string, dueAt: number): Promise<void> {
-    const read = async (): Promise<LogChanges | null> => {
-      await this.open();
-      // The server has gone on in another log, so the files that the cursor names lack its later commits.
-      if (this.#isBroken) return null;
-      const cursor = this.#writer?.cursor;
-      const changes = cursor == null ? null : await engine.readLogFiles?.(folder, cursor);
-      if (changes == null) return null;
-      if (changes.ranges.length > 0) return changes;
-      // A standby may have taken over since the server went down, so an empty piece claims no later time than it must.
-      return (this.head?.at ?? 0) >= dueAt ? null : { ...changes, at: Math.min(changes.at, dueAt) };
-    };
-    if ((await read()) === null) return;
+    await this.open();
+    const { head, cursor } = this.#writer ?? {};
+    // The server of a broken log has gone on in another, so the files that the cursor names lack its later commits.
+    if (head === undefined || cursor == null || this.#isBroken) return;
+    const rest = await engine.readLogFiles?.(folder, cursor);
+    this.damagedAt = rest?.damagedAt;
+    const at = rest == null ? null : chooseTime(rest, head, dueAt);
+    if (rest == null || at === null) return;
     // The database may be down here because another node has taken it over, and a piece after an outdated head would hide that node's.
     this.#isFresh = false;
-    const changes = await read();
-    if (changes !== null && this.#writer !== undefined) await this.#append(this.#writer, changes, engine, folder);
+    await this.open();
+    if (this.#writer?.head?.id !== head.id) return this.copyFiles(engine, folder, dueAt);
+    await this.#append(this.#writer, { ...rest, at }, engine, folder);
   }
 
   close(): void {
@@ -123,6 +122,7 @@ export class LogCopy {
     const read = async (cursor: string | null): Promise<LogChanges> => {
       const changes = await engine.readLog(inTime(server), cursor, retainedBytesMax);
       this.#isBroken = changes.link.kind === "begins";
+      this.damagedAt = undefined;
       return changes;
     };
     const mayBegin = purpose === "base-backup";
@@ -185,6 +185,15 @@ export const inTime = (server: Server): Server => ({
   ...server,
   signal: AbortSignal.any([server.signal, AbortSignal.timeout(programMsMax)]),
 });
+
+/** The time of the piece for what the files have after `head`. Null if that is not worth one. */
+function chooseTime({ ranges, at, damagedAt }: LogRest, head: Piece, dueAt: number): number | null {
+  // A piece with its parent's time would count as a part of a backlog, which no replay ends with.
+  if (ranges.length > 0) return Math.max(at, head.at + 1);
+  if (damagedAt !== undefined || head.at >= dueAt) return null;
+  // A standby may have taken over since the server went down, so an empty piece claims no later time than it must.
+  return Math.min(at, dueAt);
+}
 
 function isWorthAPiece({ head, awaitsPiece }: LogWriter, { link, ranges, at }: LogChanges): boolean {
   return ranges.length > 0 || link.kind !== "continues" || awaitsPiece || at - (head?.at ?? 0) >= heartbeatMs;

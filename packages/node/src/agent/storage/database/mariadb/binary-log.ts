@@ -3,13 +3,14 @@
  * decide how long it is kept. Aether's own log is known by its name (own-log.ts).
  */
 import { hash, randomUUID } from "node:crypto";
-import { readdir, type FileHandle } from "node:fs/promises";
-import type { LogChanges, LogMark, LogRange, Server } from "../engine.ts";
-import { readBytes, withFile } from "../folder-files.ts";
+import { readdir } from "node:fs/promises";
+import { basename } from "node:path";
+import type { LogChanges, LogMark, LogRange, LogRest, Server } from "../engine.ts";
+import { readBytes, readText, withFile } from "../folder-files.ts";
 import { baseOf, followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
 import { inUseAt, isInUse, ownLogName } from "./own-log.ts";
 import { readOutput, restartCommand, runSql } from "./programs.ts";
-import { beginsRun, firstEventAt, isUndamaged, scanFile, type Scan } from "./transactions.ts";
+import { beginsRun, firstEventAt, scanFile, type Scan, type Transaction } from "./transactions.ts";
 
 interface LogEnd extends LogPosition {
   /** A power cut leaves the log and the tables with the same transactions. The cursor has this too, for when no server can tell. */
@@ -25,6 +26,13 @@ interface LogStatus extends LogEnd {
 interface LogFile {
   readonly name: string;
   readonly bytes: number;
+}
+
+interface LastCommit extends Pick<LogRest, "damagedAt"> {
+  /** Where it ends. If there is none, where the search has begun. */
+  readonly end: LogPosition;
+  /** It has committed no earlier. 0 if there is none. */
+  readonly committedAt: number;
 }
 
 /** A replay needs the first events of a file, also if it begins in the middle. So a piece has them as a file of their own. */
@@ -52,7 +60,9 @@ export async function readLog(server: Server, cursor: string | null, retainedByt
   if ("obstacle" in status) throw new Error(status.obstacle);
   const files = await keepWithinBound(server, status, retainedBytesMax);
   const folder = server.folder.onNode;
-  const start = cursor === null ? null : await findStart(folder, cursor, files, status.isDurable);
+  const joined = cursor === null ? null : await findStart(folder, cursor, files, status.isDurable);
+  // The tables have rows that no replay gets from a damaged file, so only a new base backup helps.
+  const start = joined === null || (await hasCrashDamage(folder, files, joined)) ? null : joined;
   const ranges = listRanges(folder, files, start ?? status);
   return { link: { kind: start === null ? "begins" : "continues" }, ranges, cursor: await formatCursor(folder, status), at };
 }
@@ -61,43 +71,79 @@ export async function readLog(server: Server, cursor: string | null, retainedByt
  * It ends with the last whole transaction. The recovery from a crash commits each whole one, leaves the file as it is, and begins the next,
  * so `readLog` goes on from there. Only a semi-synchronous replica cuts its log back, and the cursor's digest shows that.
  */
-export async function readLogFiles(folder: string, cursor: string): Promise<LogChanges | null> {
+export async function readLogFiles(folder: string, cursor: string): Promise<LogRest | null> {
   const at = Date.now();
   const [stored = "", , durability] = cursor.split(" ");
   const isDurable = durability === "durable";
-  const files = await measureFiles(folder, listSiblings(await readdir(folder), stored));
-  const start = await findStart(folder, cursor, files, isDurable);
+  // The server adds a file to its index once that has its first events.
+  const newest = basename(((await readText(folder, `${baseOf(stored)}.index`)) ?? "").trimEnd());
+  const files = filesFrom(await measureFiles(folder, listSiblings(await readdir(folder), stored)), stored);
+  const start = await findStart(folder, cursor, files.slice(0, 1), isDurable);
+  if (start === null) return null;
   // Such a log may lack acknowledged transactions, and nobody knows since when.
-  if (start === null || (!isDurable && (await isInUse(folder, files.at(-1)?.name ?? "")))) return null;
-  const end = await findLastCommit(folder, files, start);
-  if (end === null) return null;
+  for (const { name } of isDurable ? [] : files) if (await isInUse(folder, name)) return null;
+  const { end, committedAt, damagedAt } = await findLastCommit(folder, files, start, newest);
   const whole = [...files.filter(({ name }) => numberOf(name) < numberOf(end.file)), { name: end.file, bytes: end.offset }];
   const next = await formatCursor(folder, { ...end, isDurable });
-  return { link: { kind: "continues" }, ranges: listRanges(folder, whole, start), cursor: next, at };
+  const rest = { link: { kind: "continues" }, ranges: listRanges(folder, whole, start), cursor: next, at } as const;
+  return damagedAt === undefined ? rest : { ...rest, at: committedAt, damagedAt };
 }
 
-/** Where it ends, or `start` if there is none after that. Null if the files are damaged. */
-async function findLastCommit(folder: string, files: readonly LogFile[], start: LogPosition): Promise<LogPosition | null> {
+/** The last one before any damage. `files` begin with that of `start`, and must reach the one named `newest`. */
+async function findLastCommit(
+  folder: string,
+  files: readonly LogFile[],
+  start: LogPosition,
+  newest: string,
+): Promise<LastCommit> {
   let end = start;
-  let followsCrash = false;
-  for (const { name, bytes } of files.filter((each) => numberOf(each.name) >= numberOf(start.file))) {
-    // A start on a full disk may leave a last file without an event.
-    if (name === files.at(-1)?.name && bytes <= firstEventAt) break;
-    const from = name === start.file ? start.offset : firstEventAt;
-    const scanAndSync = async (file: FileHandle): Promise<Scan | undefined> => {
-      if ((followsCrash && !(await beginsRun(file))) || !(await isUndamaged(file, from))) return undefined;
-      const found = await scanFile(file, from, () => true);
+  let committedAt = 0;
+  const take = ({ second }: Transaction): boolean => {
+    // A time in the future is a session's own `timestamp`.
+    if (second * 1_000 <= Date.now()) committedAt = second * 1_000;
+    return true;
+  };
+  // A start on a full disk may leave a last file without an event.
+  const written = files.filter(({ bytes }, count) => count < files.length - 1 || bytes > firstEventAt);
+  for (const [count, { name }] of written.entries()) {
+    const scan = await withFile(folder, name, async (file) => {
+      const found = await scanFile(file, count === 0 ? start.offset : firstEventAt, take);
       // A power cut must not take from the server what the repository has, or the two would no longer join.
       await file.datasync();
       return found;
-    };
-    const scan: Scan | undefined = await withFile(folder, name, scanAndSync);
-    if (scan === undefined) return null;
-    if (scan.last !== null) end = { file: name, offset: scan.last.end };
-    followsCrash = scan.ending !== "closed";
+    });
+    if (scan?.last != null) end = { file: name, offset: scan.last.end };
+    const next = written[count + 1]?.name;
+    if (scan === undefined || !(await endsWell(folder, scan.ending, next))) return { end, committedAt, damagedAt: name };
+    const isNextLost = next === undefined ? numberOf(newest) > numberOf(name) : !followWithoutGap([name, next], name);
+    if (isNextLost) return { end, committedAt, damagedAt: `the file after ${name}` };
   }
-  return end;
+  return { end, committedAt };
 }
+
+/** Whether a server may have left a file with this ending. */
+async function endsWell(folder: string, ending: Scan["ending"], next: string | undefined): Promise<boolean> {
+  if (ending === "closed") return true;
+  if (ending === "damaged") return false;
+  // Torn bytes may have been commits, and no server has recovered from them.
+  if (next === undefined) return ending === "open";
+  // Only a crash leaves a file without its last event.
+  return (await withFile(folder, next, beginsRun)) === true;
+}
+
+/** Of the files that a crash has left behind, the only ones in which a replay accepts an abrupt end. */
+async function hasCrashDamage(folder: string, files: readonly LogFile[], start: LogPosition): Promise<boolean> {
+  for (const { name } of filesFrom(files, start.file).slice(0, -1)) {
+    if (!(await isInUse(folder, name))) continue;
+    const from = name === start.file ? start.offset : firstEventAt;
+    const scan = await withFile(folder, name, (file) => scanFile(file, from, () => true));
+    if (scan?.ending === "damaged") return true;
+  }
+  return false;
+}
+
+const filesFrom = (files: readonly LogFile[], first: string): readonly LogFile[] =>
+  files.filter(({ name }) => numberOf(name) >= numberOf(first));
 
 export async function markLog(folder: string, cursor: string): Promise<LogMark | null> {
   const seenAt = Date.now();
@@ -192,7 +238,7 @@ async function findStart(
 ): Promise<LogPosition | null> {
   const start = parsePosition(...cursor.split(" "));
   if (start === null || baseOf(start.file) !== baseOf(files.at(-1)?.name ?? "")) return null;
-  const names = files.map(({ name }) => name).filter((name) => numberOf(name) >= numberOf(start.file));
+  const names = filesFrom(files, start.file).map(({ name }) => name);
   if (!followWithoutGap(names, start.file) || !cursor.endsWith(` ${await digestBefore(folder, start)}`)) return null;
   // After a crash, a server that does not sync both may have transactions in its tables that its log lacks, or the reverse.
   for (const name of isDurable ? [] : names.slice(0, -1)) if (await isInUse(folder, name)) return null;
@@ -200,7 +246,7 @@ async function findStart(
 }
 
 function listRanges(folder: string, files: readonly LogFile[], start: LogPosition): readonly LogRange[] {
-  const unread = files.filter(({ name }) => numberOf(name) >= numberOf(start.file));
+  const unread = filesFrom(files, start.file);
   if (unread.length === 1 && unread[0]?.bytes === start.offset) return [];
   return unread.flatMap(({ name, bytes }) => {
     const path = `${folder}/${name}`;

@@ -1,14 +1,4 @@
-import {
-  appendFileSync,
-  cpSync,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  truncateSync,
-  utimesSync,
-  writeFileSync,
-} from "node:fs";
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { crc32 } from "node:zlib";
@@ -231,7 +221,7 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     expect(await readIds(await archive.restore(end))).toBe("1,2,3,4");
   });
 
-  it("gives nothing from its files while it is down, if they are damaged, or were not synced before a crash", async () => {
+  it("gives nothing from its files while it is down, if they do not continue the cursor, or were not synced before a crash", async () => {
     const archive = await Archive.start({ major });
     const { source } = archive;
     const readFiles = () => mariadb.readLogFiles?.(source.folder, archive.cursor ?? "");
@@ -242,13 +232,7 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     await source.stop("SIGKILL");
     const path = join(source.folder, "aether-bin.000001");
     const whole = readFileSync(path);
-    // Before the cursor, in the length of an event, and in a row.
-    for (const at of [from - 1, from + 11, from + 5_000]) {
-      writeFileSync(path, whole.with(at, whole.readUInt8(at) ^ 1));
-      expect(await readFiles()).toBeNull();
-    }
-    writeFileSync(path, whole);
-    truncateSync(path, from + 5_000);
+    writeFileSync(path, whole.with(from - 1, whole.readUInt8(from - 1) ^ 1));
     expect(await readFiles()).toBeNull();
     writeFileSync(path, whole);
     expect(await readFiles()).not.toBeNull();
@@ -362,7 +346,9 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     }
     const withoutFile = archive.pieces.map((piece) => piece.filter(({ name }) => name !== "aether-bin.000002"));
     for (const pieces of [archive.pieces.toSpliced(1, 1), archive.pieces.toSpliced(2, 1), withoutFile])
-      await expect(archive.restore(end, pieces)).rejects.toThrow("a part of the binary log is missing at aether-bin.000001");
+      await expect(archive.restore(end, pieces)).rejects.toThrow(
+        "a part of the binary log is missing or damaged at aether-bin.000001",
+      );
 
     await source.sql(`SET sql_log_bin = 0; ${insert(9)} SET sql_log_bin = 1; DELETE FROM shop.orders WHERE id = 9;`);
     await archive.copyLog();

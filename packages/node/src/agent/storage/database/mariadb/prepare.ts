@@ -61,7 +61,7 @@ export async function cutLog(log: FetchedLog, start: LogPosition): Promise<reado
   const cutoff = new Cutoff(log);
   const names = listSiblings(await readdir(folder), start.file).filter((name) => numberOf(name) >= numberOf(start.file));
   const missing = (name: string): Error =>
-    new Error(`a part of the binary log is missing at ${name}; restore to an earlier time`);
+    new Error(`a part of the binary log is missing or damaged at ${name}; restore to an earlier time`);
   const parts: Part[] = [];
   // Nothing was written after the backup.
   if (names.length === 0) return parts;
@@ -83,7 +83,7 @@ export async function cutLog(log: FetchedLog, start: LogPosition): Promise<reado
       return true;
     };
     const { last, ending } = await scanFile(file, from, take);
-    if (ending === "torn" && name === names.at(-1)) throw missing(name);
+    if (ending === "damaged" || (ending === "torn" && name === names.at(-1))) throw missing(name);
     if (last !== null) {
       await file.truncate(last.end);
       parts.push({ name, from, ...last, statusSql });

@@ -11,9 +11,10 @@ export interface Scan {
   readonly last: { readonly end: number; readonly gtid: string } | null;
   /**
    * `declined`: a transaction was not taken. `closed`: the server has gone on in the next file, or has stopped. `open`: the file ends without that,
-   * perhaps inside an event. `torn`: it has bytes that are no event, as after a power cut or in a hole.
+   * perhaps inside an event. `torn`: it ends with bytes that are no event, as after a power cut. `damaged`: the server had written whole events
+   * from such bytes on, so it may have acknowledged those.
    */
-  readonly ending: "declined" | "closed" | "open" | "torn";
+  readonly ending: "declined" | "closed" | "open" | "torn" | "damaged";
 }
 
 export interface Transaction {
@@ -34,6 +35,9 @@ export interface Statement {
   readonly collation: number;
 }
 
+/** Reads through one buffer, so a result holds until the next call. `bytes` is at most `windowBytes`. */
+type Read = (at: number, bytes: number) => Promise<Buffer>;
+
 const eventTypes = { query: 2, stop: 3, rotate: 4, commit: 16, prepare: 38, gtid: 162, compressedQuery: 165 };
 const variableCodes = { flags: 0, sqlMode: 1, autoIncrement: 3, characterSets: 4, catalog: 6, defaultCollations: 131 };
 /** Of the session's variables that the server writes before the character sets: the size of the value, by its first byte. */
@@ -46,6 +50,8 @@ const valueBytes = new Map<number, (first: number) => number>([
 ]);
 const utf8Collation = 45;
 const headerBytes = 19;
+/** Of log_event.h. `end` has the low 32 bits of the event's end in its file. From 11.4 on it is 0 within a transaction, but not in its commit. */
+const headerField = { length: 9, end: 13 };
 /** The header and the part of a GTID event that is read. */
 const leadBytes = headerBytes + 13;
 const windowBytes = 2 ** 20;
@@ -58,21 +64,27 @@ const checksumResidue = 0x21_44_df_1c;
 /** Where the first event of a file begins. */
 export const firstEventAt = 4;
 
-/** It offers each whole transaction to `take`, until that declines one. */
+/** It offers each whole and undamaged transaction to `take`, until that declines one. */
 export async function scanFile(file: FileHandle, from: number, take: (transaction: Transaction) => boolean): Promise<Scan> {
   const datesCommits = await hasCommitTimes(file);
   const { size } = await file.stat();
   const read = openWindow(file);
+  const isChecksummed = await hasChecksums(read);
   let last: Scan["last"] = null;
   let open: { readonly gtid: string; readonly isOneStatement: boolean } | null = null;
   /** When the event before has ended, if that was a statement. */
   let statementEndSecond: number | null = null;
   for (let at = from; at + headerBytes <= size;) {
-    const event = await read(at, leadBytes);
+    const event = Buffer.from(await read(at, leadBytes));
     const type = event.readUInt8(4);
-    const end = at + event.readUInt32LE(9);
-    if (end < at + headerBytes) return { last, ending: "torn" };
-    if (end > size) break;
+    const end = at + event.readUInt32LE(headerField.length);
+    const hasHeader = end >= at + headerBytes && [0, end % 2 ** 32].includes(event.readUInt32LE(headerField.end));
+    // The checksum of the first event leaves out the mark of a file in use.
+    const mustCheck = isChecksummed && at > firstEventAt;
+    if (!hasHeader || end > size || (mustCheck && !(await hasRightChecksum(read, at, end)))) {
+      if (await hasEventFrom(read, at, size)) return { last, ending: "damaged" };
+      return { last, ending: hasHeader && end > size ? "open" : "torn" };
+    }
     if (type === eventTypes.rotate || type === eventTypes.stop) return { last, ending: "closed" };
     if (type === eventTypes.gtid) {
       const gtid = [event.readUInt32LE(27), event.readUInt32LE(5), event.readBigUInt64LE(19)].join("-");
@@ -96,35 +108,41 @@ export async function scanFile(file: FileHandle, from: number, take: (transactio
   return { last, ending: "open" };
 }
 
-/** Whether the file has only events from there on, with the right checksums if it has any. A crash may have cut the last one off. */
-export async function isUndamaged(file: FileHandle, from: number): Promise<boolean> {
-  const { size } = await file.stat();
-  const read = openWindow(file);
-  // The first event ends with the kind of the checksums, and with its own, which leaves the mark of a file in use out.
-  const firstEnd = firstEventAt + (await read(firstEventAt, headerBytes)).readUInt32LE(9);
-  if (firstEnd < firstEventAt + headerBytes || firstEnd > size) return false;
-  const hasChecksums = (await read(firstEnd - 5, 1)).readUInt8(0) !== 0;
-  for (let at = Math.max(from, firstEnd); at + headerBytes <= size;) {
-    const header = await read(at, headerBytes);
-    const end = at + header.readUInt32LE(9);
-    // A wrong length must not pass for a cut. The header has the end as well, or zero within a transaction since 11.4.
-    if (end < at + headerBytes || ![0, end % 2 ** 32].includes(header.readUInt32LE(13))) return false;
-    if (end > size) break;
-    let checksum = 0;
-    for (let part = at; part < end; part += windowBytes)
-      checksum = crc32(await read(part, Math.min(end - part, windowBytes)), checksum);
-    if (hasChecksums && checksum !== checksumResidue) return false;
-    at = end;
-  }
-  return true;
+/** The first event ends with the kind of the checksums, and with its own. */
+async function hasChecksums(read: Read): Promise<boolean> {
+  const length = (await read(firstEventAt, headerBytes)).readUInt32LE(headerField.length);
+  return length >= headerBytes && (await read(firstEventAt + length - 5, 1)).readUInt8(0) !== 0;
 }
 
-/** Reads forwards through one buffer, so a result holds until the next call. `bytes` is at most `windowBytes`. */
-function openWindow(file: FileHandle): (at: number, bytes: number) => Promise<Buffer> {
+async function hasRightChecksum(read: Read, from: number, end: number): Promise<boolean> {
+  let checksum = 0;
+  for (let at = from; at < end; at += windowBytes) checksum = crc32(await read(at, Math.min(end - at, windowBytes)), checksum);
+  return checksum === checksumResidue;
+}
+
+/**
+ * Whether an event that names its own end lies whole in the file, from that faulty one on. A damaged length looks like a cut, but the commit
+ * that follows gives it away.
+ */
+async function hasEventFrom(read: Read, from: number, size: number): Promise<boolean> {
+  for (let windowAt = from; windowAt + headerBytes <= size; windowAt += windowBytes - headerBytes) {
+    const window = await read(windowAt, Math.min(size - windowAt, windowBytes));
+    for (let offset = 0; offset + headerBytes <= window.length; offset++) {
+      const at = windowAt + offset;
+      const length = (window.readUInt32LE(offset + headerField.end) - at) >>> 0;
+      if (length < headerBytes || at + length > size) continue;
+      // The faulty event is known to begin here, so it needs no length that agrees.
+      if (at === from || length === window.readUInt32LE(offset + headerField.length)) return true;
+    }
+  }
+  return false;
+}
+
+function openWindow(file: FileHandle): Read {
   const window = Buffer.alloc(windowBytes);
   let windowAt = -windowBytes;
   return async (at, bytes) => {
-    if (at + bytes > windowAt + windowBytes) {
+    if (at < windowAt || at + bytes > windowAt + windowBytes) {
       await file.read(window, 0, windowBytes, at);
       windowAt = at;
     }

@@ -61,7 +61,8 @@ if is_superuser "$user" "$password" || is_superuser postgres "${of_postgres:-${p
   is_superuser "$own_user" "$own_password" || is_superuser "$(id -un 2>/dev/null)" ""; then
   exec "$@"
 fi
-# A server that lacks even template1 is damaged. It counts as silent, so that the rest of its log is copied from the files.
+# psql shows no SQLSTATE for a failed login. The words choose only the advice: with both codes the log is copied from its files.
+# A server that lacks even template1 is damaged, so no other login would help.
 case $first_answer in
   *'database "'*'" does not exist'*) fail 75 "$first_answer" ;;
   *'authentication failed'* | *'no password supplied'* | *'does not exist'* | *pg_hba.conf* | *'no superuser'* | *'not permitted'* | *'not found'*)

@@ -5,7 +5,8 @@ import { describe, expect, it } from "vitest";
 import { postgresql } from "./engine.ts";
 import { Archive, makePostgres, readNotes } from "./testing/archive.ts";
 import { hasPostgres } from "./testing/postgres.ts";
-import { segmentPattern } from "./wal.ts";
+import { findRecordsEnd } from "./wal-records.ts";
+import { parseLsn, segmentPattern } from "./wal.ts";
 
 const MiB = 2 ** 20;
 
@@ -180,10 +181,12 @@ describe.skipIf(!hasPostgres())("the log of a server that is down", () => {
     expect(await readNotes(await archive.restore("end"))).toBe("a b");
   });
 
-  it.for(["a byte", "a page"])("does not pass for whole if %s in its middle is damaged", async (part) => {
-    const archive = await Archive.start({ initdb: [] });
+  it.for(["a byte", "a page"])("gives the part before %s that is damaged, and claims no later time", async (part) => {
+    const archive = await Archive.start({ initdb: [], options: ["-c", "autovacuum=off"] });
     await archive.backUp();
-    await archive.write("before", 20_000);
+    const afterA = await archive.write("a");
+    const afterB = await archive.write("b");
+    await archive.live.sql("select pg_logical_emit_message(false, '', repeat('x', 20000))");
     await archive.write("the damaged row");
     await archive.write("after", 50_000);
     await archive.live.stop("immediate");
@@ -192,7 +195,68 @@ describe.skipIf(!hasPostgres())("the log of a server that is down", () => {
       if (part === "a byte") segment.fill(0, at, at + 1);
       else segment.fill(0, page, page + 8_192);
     });
-    expect(await archive.shipFiles()).toBeNull();
+    const changes = await archive.shipFiles();
+    expect(changes?.damagedAt).toMatch(/^\w{8}\/\w{8}$/);
+    expect(changes?.at).toBeLessThan(afterB);
+    expect(await readNotes(await archive.restore("end"))).toBe("a b");
+    expect(await readNotes(await archive.restore(afterA))).toBe("a");
+  });
+
+  /** It crashes after two notes, which lie in one page. It resolves with their records' offsets in the segment, and the offset of the end. */
+  async function crashAfterNotes(archive: Archive) {
+    await archive.write("first");
+    await archive.live.sql("select pg_switch_wal()");
+    await archive.write("copied");
+    await archive.ship();
+    await archive.write("note a");
+    await archive.write("note b");
+    await archive.live.stop("immediate");
+    const path = listSegments(archive).find((each) => fs.readFileSync(each).includes("note a")) ?? "";
+    const segment = fs.readFileSync(path);
+    const starts: number[] = [];
+    let end = (JSON.parse(archive.cursor ?? "") as { lsn: number }).lsn % MiB;
+    for (; segment.readUInt32LE(end) > 0; end += Math.ceil(segment.readUInt32LE(end) / 8) * 8) starts.push(end);
+    const readWith = (changed: Buffer) => {
+      fs.writeFileSync(path, changed);
+      return postgresql.readLogFiles?.(archive.live.folder, archive.cursor ?? "");
+    };
+    return { segment, starts, end, readWith };
+  }
+
+  it("takes no damaged length in its last page for a record that the crash has cut off", async () => {
+    const { segment, starts, readWith } = await crashAfterNotes(await Archive.start());
+    expect(await readWith(segment)).not.toHaveProperty("damagedAt");
+    for (const start of starts) {
+      const changes = await readWith(Buffer.from(segment).fill(1, start + 2, start + 3));
+      expect(changes).toHaveProperty("damagedAt");
+      expect(changes?.ranges.at(-1)?.to).toBe(start === starts[0] ? undefined : start);
+    }
+  });
+
+  it("takes no record that a torn page has kept from its file's earlier use", async () => {
+    const archive = await Archive.start();
+    const { segment, starts, end, readWith } = await crashAfterNotes(archive);
+    const earlier = fs.readFileSync(listSegments(archive).find((each) => fs.readFileSync(each).includes("first")) ?? "");
+    // The empty message before that note is a record of 51 bytes.
+    const staleAt = earlier.lastIndexOf(Buffer.from([51, 0, 0, 0]), earlier.lastIndexOf("first"));
+    for (const at of [end, starts[0] ?? 0]) {
+      const torn = Buffer.from(segment).fill(0, at, 8_192);
+      earlier.copy(torn, at, staleAt, staleAt + 51);
+      expect((await readWith(torn))?.ranges.map(({ to }) => to)).toEqual(at === end ? [end] : []);
+    }
+  });
+
+  it("goes on after a record that is longer than a segment", async () => {
+    const archive = await Archive.start();
+    await archive.backUp();
+    await archive.live.sql(`select pg_logical_emit_message(false, '', repeat('x', ${3 * MiB}))`);
+    const lsn = await archive.live.sql("select pg_current_wal_insert_lsn()");
+    await archive.write("a");
+    await archive.live.stop("immediate");
+    const { timeline } = JSON.parse(archive.cursor ?? "") as { timeline: number };
+    const found = await findRecordsEnd(archive.live.folder, timeline, parseLsn(lsn));
+    expect(found?.isDamaged).toBe(false);
+    expect(found?.lsn).toBeGreaterThan(parseLsn(lsn));
   });
 
   it("is not continued from data that a restore has brought", async () => {
@@ -248,6 +312,6 @@ describe.skipIf(!hasPostgres())("an obstacle", () => {
     expect(await find()).toContain("Patroni");
     fs.writeFileSync(inData("pg_hba.conf"), "local all all scram-sha-256\n");
     await restartWith("");
-    expect(await find()).toContain("POSTGRES_PASSWORD");
+    await expect(find()).rejects.toThrow("POSTGRES_PASSWORD");
   });
 });

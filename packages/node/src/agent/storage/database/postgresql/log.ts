@@ -12,7 +12,7 @@
 import { hash } from "node:crypto";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { waitUntil } from "@aether/system/internal/wait";
-import type { LogChanges, LogRange, Server } from "../engine.ts";
+import type { LogChanges, LogRange, LogRest, Server } from "../engine.ts";
 import { readBytes, readText, withFile } from "../folder-files.ts";
 import { readRow, withSession, type Session } from "./psql.ts";
 import { advanceSlot, dropSlot, keepLog } from "./slot.ts";
@@ -62,19 +62,21 @@ export function readLog(server: Server, cursorText: string | null, retainedBytes
   });
 }
 
-export async function readLogFiles(folder: string, cursorText: string): Promise<LogChanges | null> {
+export async function readLogFiles(folder: string, cursorText: string): Promise<LogRest | null> {
   const at = Date.now();
   const cursor = parseCursor(cursorText);
   const found = cursor && (await findRecordsEnd(folder, cursor.timeline, cursor.lsn));
   if (cursor === null || found === null) return null;
   const { system, timeline } = cursor;
-  const end: End = { ...found, system, timeline, history: await wal.readHistory(folder, timeline), folder };
+  const { lsn, segmentBytes } = found;
+  const end: End = { lsn, segmentBytes, system, timeline, history: await wal.readHistory(folder, timeline), folder };
   const joined = await join(cursor, end, at);
   if (joined?.link.kind !== "continues") return null;
   const ranges = await listRanges(end, joined);
   const tail = await digestTail(end, timeline, end.lsn);
   if (ranges === null || tail === undefined) return null;
-  return { link: joined.link, ranges, cursor: JSON.stringify({ ...cursor, lsn: end.lsn, tail }), at };
+  const rest = { link: joined.link, ranges, cursor: JSON.stringify({ ...cursor, lsn, tail }), at };
+  return found.isDamaged ? { ...rest, at: Math.min(found.committedAt, at), damagedAt: wal.formatLsn(lsn) } : rest;
 }
 
 /** The slot stays one byte behind, so that the cursor's tail is kept also at the end of a segment. */

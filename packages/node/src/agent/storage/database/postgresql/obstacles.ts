@@ -3,8 +3,9 @@ import { randomUUID } from "node:crypto";
 import { ifErrno } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { Server } from "../engine.ts";
 import { withFile, withFolder } from "../folder-files.ts";
+import { NoLogin } from "../no-login.ts";
 import { majorOf } from "./programs.ts";
-import { NoLogin, readRow, withSession } from "./psql.ts";
+import { readRow, withSession } from "./psql.ts";
 import { writeOwnedFile } from "./standby-files.ts";
 import { minimalNote, walFolder } from "./wal.ts";
 
@@ -28,7 +29,9 @@ export async function findObstacle(server: Server): Promise<string | null> {
     if (!(error instanceof NoLogin)) throw error;
     const remedy =
       'set POSTGRES_USER and POSTGRES_PASSWORD to those of a superuser, or add "local all postgres peer" to pg_hba.conf';
-    return `no superuser can log in by its socket; ${remedy}; psql says: ${error.message.slice(-120)}`;
+    throw new NoLogin(`no superuser can log in by its socket; ${remedy}; psql says: ${error.message.slice(-120)}`, {
+      cause: error,
+    });
   }
   if (majorOf(server) < oldestMajor) return `PostgreSQL ${server.database.version} is older than ${oldestMajor}; upgrade it`;
   if (await withFile(folder, "patroni.dynamic.json", async () => true))

@@ -1,6 +1,7 @@
 /** psql's `\password` sends only a hash to the server, so no log and no list of sessions can show the password. */
 import type { Server } from "../engine.ts";
-import { FailedStatement, NoLogin, sqlText, withSession } from "./psql.ts";
+import { NoLogin } from "../no-login.ts";
+import { FailedStatement, sqlText, withSession } from "./psql.ts";
 
 /** A hash allows guessing, so it stays out of the log too. */
 const unlogged = [

@@ -2,8 +2,9 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { NoLogin } from "../no-login.ts";
 import { recognise } from "./recognise.ts";
-import { NoLogin, runSql, sqlText } from "./psql.ts";
+import { runSql, sqlText } from "./psql.ts";
 import { hasPostgres, TestPostgres, type PostgresOptions } from "./testing/postgres.ts";
 
 async function start(options: PostgresOptions): Promise<TestPostgres> {

@@ -3,15 +3,13 @@ import { randomUUID } from "node:crypto";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import type { Server } from "../engine.ts";
 import { awaitEnd } from "../await-end.ts";
+import { NoLogin } from "../no-login.ts";
 import { explainEnd, noLoginCode, startClient } from "./programs.ts";
 
 export interface Session {
   /** Each statement ends with a semicolon. It resolves with the rows as lines, with "|" between the columns. An error ends the session. */
   readonly run: (sql: string) => Promise<string>;
 }
-
-/** The server runs, but the service's variables lead to no superuser. */
-export class NoLogin extends Error {}
 
 export class FailedStatement extends Error {}
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { onTestFinished } from "vitest";
 import type { ReplayTarget, Span } from "@aether/core/internal/storage/database/kinds";
-import type { LogChanges, LogMark } from "../../engine.ts";
+import type { LogChanges, LogMark, LogRest } from "../../engine.ts";
 import { listMarks, LogMarks, markEachSecond } from "../../log/marks.ts";
 import { markLog, readLogFiles } from "../binary-log.ts";
 import { mariadb } from "../engine.ts";
@@ -54,7 +54,7 @@ export class Archive {
   }
 
   /** Without the server. */
-  async copyFiles(): Promise<LogChanges | null> {
+  async copyFiles(): Promise<LogRest | null> {
     const changes = await readLogFiles(this.source.folder, this.cursor ?? "");
     if (changes !== null) await this.#store(changes);
     return changes;

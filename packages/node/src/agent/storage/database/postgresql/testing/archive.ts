@@ -7,7 +7,7 @@ import { History, type BaseBackup } from "@aether/core/internal/storage/database
 import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import { makePiece, type Piece } from "@aether/core/internal/storage/database/pieces";
 import { onTestFinished } from "vitest";
-import type { LogChanges } from "../../engine.ts";
+import type { LogChanges, LogRest } from "../../engine.ts";
 import { postgresql } from "../engine.ts";
 import { TestPostgres, type PostgresOptions } from "./postgres.ts";
 
@@ -59,7 +59,7 @@ export class Archive {
   }
 
   /** Without the server. */
-  async shipFiles(): Promise<LogChanges | null> {
+  async shipFiles(): Promise<LogRest | null> {
     const changes = (await postgresql.readLogFiles?.(this.live.folder, this.cursor ?? "")) ?? null;
     if (changes !== null) this.#store(changes);
     return changes;
