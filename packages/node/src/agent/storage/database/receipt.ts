@@ -1,6 +1,6 @@
 /** A database's receipt. Each change of it is an event, so it stays as it is while only the end of a growing span moves. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import type { DatabaseReport } from "@aether/core/internal/storage/database/events";
+import type { DatabaseReport, LogState } from "@aether/core/internal/storage/database/events";
 import type { BaseBackup } from "@aether/core/internal/storage/database/history";
 import { spansMax } from "@aether/core/internal/storage/job/limits";
 import type { LogCopy } from "./log/copy.ts";
@@ -12,6 +12,14 @@ export interface Observation extends Pick<DatabaseReport, "database" | "workload
   readonly wasOff: boolean;
   /** Other words for a fault count as a change. They may differ with each attempt, so that is rare. */
   readonly mayReword: boolean;
+}
+
+export interface LogFacts extends Pick<LogCopy, "damagedAt"> {
+  readonly isStopped: boolean;
+  /** No round has caught up with the log for too long. */
+  readonly isLate: boolean;
+  /** Of the last round. */
+  readonly fault: { readonly why: string; readonly isStoreSilent?: true } | undefined;
 }
 
 /** Why a log is behind if nothing has failed. */
@@ -26,6 +34,16 @@ export function nextReceipt(last: DatabaseReport | undefined, seen: Observation,
   const next = { ...state, needsBase, spans: progress.spans.slice(-spansMax) };
   if (last === undefined || (mayReword && !isSameJson(last.log, next.log))) return next;
   return isSameJson(essenceOf(last), essenceOf(next)) ? last : next;
+}
+
+export function nextLogState(last: LogState | undefined, { damagedAt, isStopped, isLate, fault }: LogFacts): LogState {
+  // The files of a server that still writes may seem damaged for a moment. But known damage does not end with an attempt to start.
+  if (damagedAt !== undefined && (isStopped || isLate || last?.kind === "behind"))
+    return { kind: "behind", why: `it is damaged at ${damagedAt}, so a restore has only the commits before that` };
+  if (isStopped) return { kind: "stopped" };
+  if (isLate) return { kind: "behind", ...(fault ?? { why: slowCopy }) };
+  // A server that has just been started may not answer yet.
+  return fault !== undefined && last?.kind === "stopped" ? { kind: "stopped" } : { kind: "copying" };
 }
 
 function essenceOf({ log, spans, ...rest }: DatabaseReport): unknown {

@@ -22,7 +22,7 @@ import { markEachSecond } from "./log/marks.ts";
 import { openLogStore } from "./log/repository.ts";
 import { listMounts } from "./mounts.ts";
 import type { DatabasePorts, FlushPurpose, Mount } from "./ports.ts";
-import { nextReceipt, slowCopy } from "./receipt.ts";
+import { nextLogState, nextReceipt, type LogFacts } from "./receipt.ts";
 import { findServer, inDataFolder, listPlaces, pathOf, useServer, type Found } from "./servers.ts";
 
 /**
@@ -55,7 +55,7 @@ export class DatabaseWatch {
   #downSince: number | undefined;
   /** The beginning of the last round that left nothing to copy. */
   #currentAt = performance.now();
-  #fault: { readonly why: string; readonly isStoreSilent?: true } | undefined;
+  #fault: LogFacts["fault"];
   /** `off`: the server has been told to keep no log. `resumed`: it had been, and no base backup has been made since. */
   #keeping: "on" | "off" | "resumed" = "on";
   #receipt: DatabaseReport | undefined;
@@ -279,14 +279,12 @@ export class DatabaseWatch {
 
   get #logState(): LogState {
     if (this.#copy === undefined || this.#found?.obstacle != null) return { kind: "off" };
-    const { damagedAt } = this.#copy;
-    // The files of a server that still writes may seem damaged for a moment.
-    if (damagedAt !== undefined && (this.#isStopped || this.#lagMs > watchTimes.lagMs))
-      return { kind: "behind", why: `it is damaged at ${damagedAt}, so a restore has only the commits before that` };
-    if (this.#isStopped) return { kind: "stopped" };
-    if (this.#lagMs > watchTimes.lagMs) return { kind: "behind", ...(this.#fault ?? { why: slowCopy }) };
-    // A server that has just been started may not answer yet.
-    return this.#fault !== undefined && this.#receipt?.log.kind === "stopped" ? { kind: "stopped" } : { kind: "copying" };
+    return nextLogState(this.#receipt?.log, {
+      damagedAt: this.#copy.damagedAt,
+      isStopped: this.#isStopped,
+      isLate: this.#lagMs > watchTimes.lagMs,
+      fault: this.#fault,
+    });
   }
 
   get #lagMs(): number {
