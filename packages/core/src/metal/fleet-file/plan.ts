@@ -219,12 +219,12 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
   ];
 }
 
-/** One warning that names the first five, or none if there are no names. */
 export function warnOfRemovals(changes: readonly Change[]): readonly string[] {
   const names = changes.flatMap(({ kind, name, after }) => (after === null ? objectText(kind, name) : []));
   return listWarning(names, "this removes");
 }
 
+/** One warning that names the first five, or none if there are no names. */
 export const listWarning = (names: readonly string[], lead: string): readonly string[] =>
   names.length === 0 ? [] : [`${lead} ${someOf(names)}`];
 
