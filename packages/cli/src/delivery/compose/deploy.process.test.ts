@@ -80,7 +80,7 @@ it(
           { name: "shop/web.DB_PASSWORD", revision: 1 },
         ],
       });
-    expect(await aether(0, "deploy", file, "--detach")).not.toContain("the secret");
+    expect(await aether(0, "deploy", file, "--detach")).not.toMatch(/the secret|is uploaded/);
     writeFileSync(join(folder, "token.txt"), "second");
     expect(await aether(0, "deploy", file, "--dry-run")).toContain("shop/token would get a new value");
     await expectRevision(1);

@@ -54,6 +54,9 @@ export const listUnchanged = ({
   ...jobs.filter(({ action }) => action === "none"),
 ];
 
+export const changesNothing = ({ services, jobs = [] }: DeployPlan): boolean =>
+  [...services, ...jobs].every(({ action }) => action === "none" || action === "under-way");
+
 /**
  * One entry for each rename, for each deployment that is rolled back to make way, then for each service, then for each job. In a dry run,
  * the unchanged ones share the last line.
