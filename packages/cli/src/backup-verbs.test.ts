@@ -316,7 +316,7 @@ describe("the restore of an application", () => {
     const member = new Member();
     member.closingBackups = 1;
     await restoreApplication(member.open("app restore shop --yes"));
-    expect(member.printed).toMatch(/backing up the restored db.0.data[^]*the restored db.0.data is backed up\n$/);
+    expect(member.printed).toMatch(/backing up the restored data[^]*the restored data is backed up\n$/);
   });
 
   it("blames no dump if the last backup would undo a restore", async () => {

@@ -1,7 +1,6 @@
 /** A restore's job ends when the data is in place. The instances that it has stopped serve only some time later. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { Api } from "../../base/context/api.ts";
-import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { awaitServing, failIfDown, readFailedPages, readOutages, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { nameFor } from "../../base/terminal/command.ts";
@@ -49,22 +48,26 @@ export async function awaitBackupAfterRestore(session: Session, volumes: readonl
   const { api, call, shell } = session;
   if (call.switched("detach")) return;
   let until = performance.now() + requestMs;
+  let hasWaited = false;
+  let lacksBackup = false;
   for (const volume of volumes) {
     let fault: string | undefined;
     for (;;) {
       const next = await findNextBackup(api, volume, until - performance.now());
       if (next.kind === "none" && fault !== undefined)
         shell.err(`warning: the backup of the restored ${nameFor(call, volume)} has failed: ${printable(fault)}\n`);
+      lacksBackup ||= next.kind === "none";
       if (next.kind !== "open") break;
-      const name = (await lookUpFullNames(api, "volume", [volume]))(volume);
-      shell.err(`backing up the restored ${name}; this goes on after Ctrl-C\n`);
+      // The volumes' backups run side by side, so most have ended when their turn comes.
+      if (!hasWaited) shell.err("backing up the restored data; this goes on after Ctrl-C\n");
+      hasWaited = true;
       const ended = await orNull(followJob(session, next.job));
       if (ended === null) return;
-      if (ended.state === "succeeded") shell.err(`the restored ${name} is backed up\n`);
       fault = ended.outcome.fault;
       until = performance.now() + requestMs;
     }
   }
+  if (hasWaited && !lacksBackup) shell.err("the restored data is backed up\n");
 }
 
 type NextBackup = { readonly kind: "needless" | "none" } | { readonly kind: "open"; readonly job: string };
