@@ -72,7 +72,9 @@ describe.skipIf(rentedObstacle() !== null)("rented servers", { timeout: 900_000 
 
   it("serve again after one command, which also replaces the database's dead server", async () => {
     await rented.lab.powerOff("alpha");
-    await expect.poll(readHealth, patiently).toMatch(/notes\/db needs it.*aether node recover n1\s+it costs its last minute/s);
+    await expect
+      .poll(readHealth, patiently)
+      .toMatch(/notes\/db needs it.*aether node recover n1\s+it costs its database's last minute/s);
     const printed = await rented.aether("node recover n1 --host admin@192.0.2.14 --yes");
     expect(printed).toContain("1 of 1 volumes of n1 are back, and all serves");
     expect(printed).not.toContain("aether node show");

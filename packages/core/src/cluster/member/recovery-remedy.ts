@@ -22,7 +22,7 @@ export function recoveryRemedy(world: World, node: string): Remedy | undefined {
     const { kind, text } = writesSince(Math.min(...copyTimes));
     return { ...remedy, cost: { kind, text: hasLog ? `${text}; of a database, only the last minute` : text } };
   }
-  if (hasLog) return { ...remedy, cost: { kind: "recent-writes", text: "its last minute of writes" } };
+  if (hasLog) return { ...remedy, cost: { kind: "recent-writes", text: "its database's last minute of writes" } };
   return unmirrored.length < held.length ? remedy : undefined;
 }
 

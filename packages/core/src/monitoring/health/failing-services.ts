@@ -6,14 +6,14 @@
 import { toOutage, type Outage } from "../../delivery/application/outage.ts";
 import { serviceDown } from "../../delivery/application/conditions.ts";
 import { decideServing, isHeldBack, isStopped, listCompanions, visitFor } from "../../delivery/application/serving.ts";
-import { endsUpStopped, isPreview, services } from "../../delivery/application/state.ts";
+import { endsUpStopped, isPreview, services, type ServiceRow } from "../../delivery/application/state.ts";
 import { failsForOneClient } from "../../delivery/routing/clients.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import { someOf } from "../../kernel/text/some-of.ts";
-import type { World } from "../../kernel/world.ts";
+import type { Stored, World } from "../../kernel/world.ts";
 import { listActive } from "../../scheduling/workload/instance-faults.ts";
 import { describeSilence } from "../../scheduling/workload/silence.ts";
 import { hasReadyInstance, isDown, listNeeded } from "../../scheduling/workload/trace.ts";
@@ -117,14 +117,23 @@ function isStoppedService(world: World, id: string): boolean {
 /** Here and in {@link findFailing}, `why` is a whole sentence. */
 function findDown(world: World, id: string, now: number): Unready | undefined {
   const service = world.get(services, id);
-  if (service === undefined || !isDown(world, id) || isLeftToAlerts(world, serviceDown.name, id)) return undefined;
-  if (serviceDown.check(service.row, id, world, now) === null) return undefined;
-  const [outage] = decideServing(world, [id], new Map(), now).outages;
+  if (service === undefined || isLeftToAlerts(world, serviceDown.name, id)) return undefined;
+  const outage = isDown(world, id) ? findUnexcusedOutage(world, service, now) : findUnheard(world, id);
   if (outage === undefined) return undefined;
   const excuse = findExcuse(world, id, now);
   // Only a warning calls a service down, so that no note contradicts a healthy verdict.
   const state = excuse === undefined ? describeDown(world, outage) : `is not ready ${excuse}: ${describeProgress(world, outage)}`;
   return { ...outage, why: `service ${outage.name} ${state}`, isExcused: excuse !== undefined };
+}
+
+function findUnexcusedOutage(world: World, { id, row }: Stored<ServiceRow>, now: number): Outage | undefined {
+  return serviceDown.check(row, id, world, now) === null ? undefined : decideServing(world, [id], new Map(), now).outages[0];
+}
+
+/** Instances count as ready until their node is declared lost, and their visitors may have failed for half a minute by then. */
+function findUnheard(world: World, id: string): Outage | undefined {
+  const why = isHeldBack(world, id) ? undefined : describeSilence(world, id);
+  return why === undefined ? undefined : toOutage(world, id, { why, outlook: "failing" });
 }
 
 /** A start that nobody has ordered, as after a node's return, ends an outage of which visitors still suffer. So it is no excuse. */

@@ -67,6 +67,18 @@ it("lists and health say that nothing is heard, and no finding begins with a rem
   }
 });
 
+it("health names the service as soon as its node is suspected", async () => {
+  const site = await serving(shop);
+  const summarise = (): readonly string[] => {
+    const traffic = { now: site.clock.now(), version: 0, countsOf: () => [] };
+    const { reasons } = withFailingServices(site.world, evaluateHealth(site.world, 1), traffic, operator, registry.nouns);
+    return reasons.map(({ summary }) => summary).filter((summary) => summary.startsWith("service "));
+  };
+  expect(summarise()).toEqual([]);
+  await site.contact("a2", "suspected");
+  expect(summarise()).toEqual(["service shop/db may be down: nothing is heard of it on a2"]);
+});
+
 it("the verdict by which commands end says that nothing is heard", async () => {
   const { world, clock } = await withLostDatabase();
   expect(decideServing(world, ["db"], new Map(), clock.now()).outages).toMatchObject([
