@@ -16,8 +16,8 @@ async function awaited() {
   site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
   await site.pass(120_000);
   const { world, clock, countsOf } = site;
-  function decide({ visitors = noTraffic } = {}): string {
-    const visit = keepFailedVisitors(world, "web", { visitors, frontPages }, { now: clock.now(), countsOf });
+  function decide({ visitors = noTraffic, repairedAt = -Infinity } = {}): string {
+    const visit = keepFailedVisitors(world, "web", { visitors, frontPages }, { now: clock.now(), countsOf }, repairedAt);
     return decideServing(world, ["web"], new Map([["web", visit]]), clock.now()).state;
   }
   return { site, decide };
@@ -44,6 +44,15 @@ it("the errors of a new release count, though they came before anybody asked, an
   await site.release(shop(2));
   await site.visit(4, 500);
   expect(decide({ visitors: { ...noTraffic, requests: 1, errors: 1 } })).toBe("down");
+});
+
+it("a repair that restarts nothing ends the errors before it, and no later ones", async () => {
+  const { site, decide } = await awaited();
+  await site.visit(4, 500);
+  const repairedAt = site.clock.now();
+  expect(decide({ repairedAt })).toBe("serves");
+  await site.visit(4, 500);
+  expect(decide({ repairedAt })).toBe("down");
 });
 
 it.each([

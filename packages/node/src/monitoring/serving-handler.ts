@@ -44,10 +44,10 @@ export function servingHandler(): Handler<Parts> {
     const world = worldFor(parts.store.world, caller);
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
-    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => ({
-      index,
-      ...decideServing(world, ids, visits, parts.clock()),
-    });
+    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => {
+      const now = Math.floor(parts.clock());
+      return { index, now, ...decideServing(world, ids, visits, now) };
+    };
     if (kind === "recent") {
       const traffic = await parts.telemetry.readRecentTraffic();
       return decide(new Map(ids.map((id) => [id, recallVisit(world, id, traffic, caller)])));
@@ -58,7 +58,7 @@ export function servingHandler(): Handler<Parts> {
     const recent = kind === "front-page" ? undefined : await parts.telemetry.readTrafficOf(toVisit);
     const visits = toVisit.map(async (id) => {
       const seen = await visit(parts, id, kind);
-      const judged = recent === undefined ? seen : keepFailedVisitors(world, id, seen, recent);
+      const judged = recent === undefined ? seen : keepFailedVisitors(world, id, seen, recent, query.since);
       return [id, visitFor(caller, judged)] as const;
     });
     return decide(new Map(await Promise.all(visits)));

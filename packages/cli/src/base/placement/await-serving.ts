@@ -19,6 +19,8 @@ export interface Awaiting {
   readonly before?: readonly Outage[];
   /** Front pages that failed before the command, as that of an API may always do. They are waited for and listed, but fail nothing. */
   readonly failedPages?: readonly Outage[];
+  /** When `before` was read, by the cluster's clock. The command may have repaired the cause of earlier errors without a restart. */
+  readonly since?: number | undefined;
   /** What is none of the command's business. It is not even listed. */
   readonly ignores?: (outage: Outage) => boolean;
   readonly withinMs?: number | undefined;
@@ -62,9 +64,10 @@ export function readServing(
   api: Api,
   scope: ServingScope = {},
   visit: "true" | "false" | "front-page" | "recent" = "true",
-): Promise<Serving> {
+  since?: number,
+): Promise<Serving & { readonly now: number }> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
-  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
+  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit, since };
   // A call with a long timeout says in a script's log that it is slow, which a mere read of a busy member must not.
   const isVisit = visit !== "false" && visit !== "recent";
   return clientOf(api).findings.serving({ query, ...(isVisit && { timeoutMs: visitMs }) });
@@ -114,6 +117,7 @@ export async function prepareEnding(api: Api, shell: Shell, scope: ServingScope,
       scope,
       before,
       failedPages,
+      since: serving?.now,
       ignores,
       withinMs,
       closingLine: "it serves again",
@@ -135,7 +139,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
     outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
   async function read(visit: "true" | "false") {
-    const serving = await readServing(api, scope, visit);
+    const serving = await readServing(api, scope, visit, awaiting.since);
     const { state, outages } = serving;
     askedPages = outages.length === 0 ? (serving.askedPages ?? []) : [];
     const down = outages.filter((outage) => !ignores(outage));

@@ -65,10 +65,11 @@ export function recallVisit(world: World, id: string, recent: RecentCounts, read
 /**
  * A watch is short, visitors who give up are no sign of a recovery, and a front page may be static. So the errors that the member remembers
  * stand in for a visit that has met nobody. They end when a visitor is served, or when the service or one that it may need changes.
+ * A repair that restarts nothing leaves no such trace, so its author names its beginning as `repairedAt`.
  */
-export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts): Visit {
+export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts, repairedAt = -Infinity): Visit {
   if (isConclusive(visit.visitors)) return visit;
-  const counts = listRecent(id, recent);
+  const counts = listRecent(id, recent).filter(({ since }) => since >= repairedAt);
   const lastServed = counts.findIndex(({ traffic }) => traffic.errors === 0);
   const visitors = findFailures(world, id, lastServed < 0 ? counts : counts.slice(0, lastServed));
   return visitors === undefined ? visit : { visitors, frontPages: [] };
