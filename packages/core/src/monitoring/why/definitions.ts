@@ -156,7 +156,7 @@ function chooseRollback({ world }: Inquiry, { id, row }: Pick<Deployment, "id" |
   const successor = newer.find((each) => !isTakenBack(each.row.state))?.row.release.number;
   if (successor !== undefined) return { next: `release ${successor} has followed it; see: aether app status ${name}` };
   // Its undo would bring back the release that somebody has found bad.
-  if (row.cause === "rollback") return { next: `it was a rollback; see: aether app status ${name}` };
+  if (row.cause === "rollback") return { next: `it was a rollback; see: aether logs ${name}` };
   const isReleased = row.state === "completed" || row.state === "draining";
   if (!isReleased) return { undo: `aether deploy rollback ${newer.length === 0 ? name : id}` };
   if (newer.length > 0) return { undo: `aether app rollback ${name} --to ${before}` };

@@ -48,6 +48,7 @@ export interface Happening {
   readonly span?: { readonly from: number; readonly until: number };
   /** When a rollback ended its effect. */
   readonly undoneAt?: number | undefined;
+  readonly isRollback?: boolean;
   /** A `look` is a command or a shell in an instance, which may have changed nothing. The other kinds rank above it. */
   readonly kind?: "look" | "restore" | "secret";
   /** Its instance is gone, so it can have acted only through data that has outlived the instance. */
@@ -77,8 +78,8 @@ const plain =
   };
 
 const workName = (id: string, { world }: Inquiry): string => fullNameOf(world, serviceIdOf(world, id));
-/** The time of such an event is that of the cluster's verdict, and the outage has begun earlier. */
-const declaredLost = "had been silent for so long that it was declared lost";
+/** For a node that is lost. The event has the time of the cluster's verdict, and the outage has begun earlier. */
+const longSilent = "had been silent for some time";
 
 const ofNode = (what: string, weight = weights.none): Reader => plain(weight, ({ id }) => `node ${id} ${what}`);
 
@@ -102,7 +103,8 @@ const release: Reader = ({ event }, inquiry) => {
   const next = deploymentsOf(inquiry.world, serviceOf(event.id)).findLast((each) => each.row.release.number > row.release.number);
   const undoneAt = next?.row.cause === "rollback" && next.row.state === "completed" ? next.row.since : undefined;
   const weight = isTakenBack(row.state) ? weights.none : weights.definition;
-  return { ...describeRelease(inquiry, deployment), span: spanOfRelease(row, inquiry.now), undoneAt, weight };
+  const isRollback = row.cause === "rollback";
+  return { ...describeRelease(inquiry, deployment), span: spanOfRelease(row, inquiry.now), undoneAt, weight, isRollback };
 };
 
 /** A person's release is one that needs no new instances, such as one with other routes. */
@@ -296,7 +298,7 @@ const readers: Readonly<Record<string, Reader>> = {
     const what = { moved: "was told to leave its node", preempted: "was preempted" }[String(reason)];
     return what && `${parentOf(id)} ${what}`;
   }),
-  AgentLost: ofNode(declaredLost, weights.restart),
+  AgentLost: ofNode(longSilent, weights.restart),
   AgentReturned: ofNode("answered again"),
   AgentLabelled: ofNode("got other labels"),
   AgentDrainStarted: order(weights.none, "is being drained", {
@@ -311,7 +313,7 @@ const readers: Readonly<Record<string, Reader>> = {
   }),
   InstanceReplacementOrdered: order(weights.none, "is getting a new machine", { InstanceEnrolled: "got a new machine" }),
   AgentShutdownStarted: order(weights.none, "is shutting down", { AgentLeft: "was shut down" }),
-  NodeLost: ofNode(declaredLost),
+  NodeLost: ofNode(longSilent),
   FenceRequested: order(weights.none, "is to be fenced", {
     FenceProven: "was fenced",
     FenceCancelled: "had a fence that was cancelled",

@@ -5,7 +5,8 @@
  * 2. A suspect's score is the weight of its kind, times its closeness to the subject. It falls with the time for which the subject still
  *    worked, and rises if the failure's own words name it.
  * 3. A look with `exec` is no suspect beside a restore or a changed secret. A restore after the onset takes its place too: it has replaced
- *    what the command may have changed, and the failure goes on. But a restore with which the subject has worked yields to a later look.
+ *    what the command may have changed, and the failure goes on. But a restore with which the subject has worked yields to a later look,
+ *    and so does a rollback, which only starts what has run before.
  * 4. A session in an instance that is gone is a suspect only if nothing else is.
  * 5. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
  *    names it and there is no other suspect. Otherwise it is *likely*.
@@ -35,6 +36,7 @@ interface Suspect {
   readonly strength: Evidence["strength"];
   readonly kind?: Happening["kind"];
   readonly isIndirect?: boolean | undefined;
+  readonly isRollback?: boolean | undefined;
   /** A look that rule 8 excludes. */
   readonly isWeakSession?: boolean;
   /** The subject has worked after it had its whole effect. */
@@ -170,9 +172,9 @@ function rankLooks(suspects: readonly Suspect[], dependencies: Dependencies, inq
   const [look] = suspects.filter(({ kind }) => kind === "look").toSorted((a, b) => b.score - a.score);
   if (look === undefined) return suspects;
   // Its undo would bring back the very data that the restore has repaired.
-  const isGoodRestore = (suspect: Suspect): boolean =>
-    suspect.kind === "restore" && suspect.hasWorkedSince === true && indexOf(suspect) < indexOf(look);
-  const remaining = suspects.filter((suspect) => !isGoodRestore(suspect));
+  const isGoodRestore = (suspect: Suspect): boolean => suspect.kind === "restore" && suspect.hasWorkedSince === true;
+  const isRepair = (suspect: Suspect): boolean => isGoodRestore(suspect) || suspect.isRollback === true;
+  const remaining = suspects.filter((suspect) => !isRepair(suspect) || indexOf(suspect) >= indexOf(look));
   const others = remaining.filter(({ kind }) => kind !== "look");
   if (others.some(({ kind }) => kind !== undefined)) return others;
   const restore = findRestoreAfter(indexOf(look), dependencies, inquiry);
@@ -228,6 +230,7 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
     isNamed,
     kind: happening.kind,
     isIndirect: happening.isIndirect,
+    isRollback: happening.isRollback,
     hasWorkedSince: workedMs > 0,
     isFailingRelease: tie.isOwn === true && logged.event.type === "DeploymentRequested" && hasServedOnlyBefore(until, onset),
     isInstanceOrder: logged.event.type === "ServiceSlotsStopped",

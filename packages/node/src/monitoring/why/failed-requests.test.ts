@@ -291,6 +291,18 @@ describe("a command in an instance", () => {
     expect(await site.chain("shop")).toContain("most likely release 2");
   });
 
+  it("clears an earlier rollback, whose good requests may have been counted with the errors", async () => {
+    const site = await afterExec(withCache(1));
+    await site.release(withCache(2));
+    await site.order("RevertService", "web");
+    await site.pass(20_000);
+    await site.visitMixed(8, 3);
+    expect(await site.chain("shop")).toContain("most likely release 3");
+    site.exec("cache-r1", "psql");
+    await site.visitMixed(8, 3);
+    expect((await site.ask("shop")).cause).toBe("unknown");
+  });
+
   it.each([
     ["explains nothing", serviceText(1), "unknown"],
     ["may have changed the data of a used service", withCache(1), "change"],
