@@ -49,7 +49,7 @@ async function loseAndRebuild({ install }: (typeof writers)[number]): Promise<vo
   await createBackups(operator);
   operator.command = builtCommand;
   const copy = await downloadBackups(operator);
-  expect((await operator.succeed("backup", "drill", "--from-backup", copy)).stdout).toMatch(/drill of backup \w+ ok/);
+  expect((await operator.succeed("backup", "drill", "--from-backup", copy)).stdout).toMatch(/drill of cluster backup \w+ ok/);
 
   const volumeBackups = await lab.on("alpha", `tar -cz -C ${repository} . | base64 -w0`);
   await lab.powerOff("alpha");

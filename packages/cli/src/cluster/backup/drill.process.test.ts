@@ -51,7 +51,7 @@ describe("a drill", () => {
     expect(done.stderr).not.toMatch(/consensus|quorum/);
     expect(done.stdout).toMatch(
       new RegExp(
-        `^drill of backup ${short} ok: the cluster's state came back unchanged, in .*; the cluster has noted the result\n$`,
+        `^drill of cluster backup ${short} ok: the cluster's state came back unchanged, in .*; the cluster has noted the result\n$`,
       ),
     );
     expect(await recorded()).toMatchObject({ commit: taken.commit, sound: true, things: 7, why: "", by: "operator:admin" });

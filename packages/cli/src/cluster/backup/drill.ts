@@ -120,7 +120,7 @@ async function record(call: Invocation, shell: Shell, source: DrillSource, drill
 }
 
 function drilledText(drilled: Drilled, recorded: boolean): string {
-  const of = `drill of backup ${shortCommit(drilled.commit)}`;
+  const of = `drill of cluster backup ${shortCommit(drilled.commit)}`;
   const how = recorded
     ? "the cluster has noted the result"
     : "no cluster known here has this backup, so none has noted the result";

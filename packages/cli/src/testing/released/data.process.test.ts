@@ -180,7 +180,7 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
   it("has a repository that a new cluster can begin with", async () => {
     const drill = await cluster.run("backup", "drill", "--from-backup", `${cluster.remote}@${first}`);
     expect(drill.code, drill.stderr).toBe(exit.done);
-    expect(drill.stdout).toContain(`drill of backup ${first.slice(0, 10)} ok`);
+    expect(drill.stdout).toContain(`drill of cluster backup ${first.slice(0, 10)} ok`);
   });
 });
 

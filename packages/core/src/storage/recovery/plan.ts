@@ -179,4 +179,4 @@ export function warnOfOlderFiles(plan: readonly VolumeRecovery[]): readonly stri
   });
 }
 
-export const olderFilesText = "its last rows may name files that are lost";
+export const olderFilesText = "its last rows may refer to data that is lost";

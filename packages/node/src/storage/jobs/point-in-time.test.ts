@@ -468,7 +468,7 @@ describe("the recovery of a database", () => {
     const rehearseWithout = async (...nodes: string[]) => (await rehearseOn(shop, nodes)).losses[0]?.outcomes[0];
     expect(await rehearseWithout(shop.nodeOf(data))).toMatchObject({ dataSince: until });
     expect(JSON.stringify(await rehearseWithout("a1", "a2"))).toMatch(
-      /its database loses only the last \w+, so its last rows may name/,
+      /its database loses only the last \w+, so its last rows may refer/,
     );
   });
 
