@@ -32,11 +32,9 @@ describe.skipIf(rentedObstacle() !== null)("aether why", { timeout: 300_000 }, (
     expect(await rented.aether("why shop")).toMatch(/^nothing is known to be wrong/);
     const rules = "table inet cut { chain input { type filter hook input priority -50; udp dport 7401 drop; }; }";
     await rented.lab.on(agent!.name, `echo '${rules}' | nft -f -`);
+    // No tunnel is blamed in the first minute of one of its ends, and this cluster is new.
     await expect
-      .poll(async () => (await rented.operator.run("network", "-o", "json")).stdout, patiently)
-      .toMatch(/"cause": ?"silent"/);
-    const answer = await rented.aether("why shop.example.com");
-    process.stderr.write(answer);
-    expect(answer).toMatch(/^shop\.example\.com\/ .*\n {2}because the tunnel between \w+ and \w+ is broken: .* UDP port 7401/);
+      .poll(() => rented.aether("why shop.example.com"), patiently)
+      .toMatch(/^shop\.example\.com\/ .*\n {2}because the tunnel between \w+ and \w+ is broken: .* UDP port 7401/);
   });
 });
