@@ -63,10 +63,11 @@ export function listStorageGrants(world: World, agent: string, askedPaths: reado
     opened: order?.storage?.repositories ?? [],
   }));
   const ofLogs = listLogTerms(world, agent).map(({ repository, own }) => ({ repository, opened: own ? [own] : [] }));
+  const askedNames = askedPaths.map(repositoryOfKeyPath);
   for (const { repository, opened } of [...ofJobs, ...ofLogs]) {
     const { accessKey = "", secretKey = "", sshKey = "" } = repository ?? {};
     // An order does not name the generations that only its node has found.
-    const asked = askedPaths.map(repositoryOfKeyPath).flatMap((name) => {
+    const asked = askedNames.flatMap((name) => {
       const entry = findOpened(opened, name);
       return entry === undefined ? [] : { ...entry, name };
     });
