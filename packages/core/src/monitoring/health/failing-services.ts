@@ -118,7 +118,7 @@ function isStoppedService(world: World, id: string): boolean {
 function findDown(world: World, id: string, now: number): Unready | undefined {
   const service = world.get(services, id);
   if (service === undefined || isLeftToAlerts(world, serviceDown.name, id)) return undefined;
-  const outage = isDown(world, id) ? findUnexcusedOutage(world, service, now) : findUnheard(world, id);
+  const outage = isDown(world, id) ? findAlertableOutage(world, service, now) : findUnheard(world, id);
   if (outage === undefined) return undefined;
   const excuse = findExcuse(world, id, now);
   // Only a warning calls a service down, so that no note contradicts a healthy verdict.
@@ -126,7 +126,8 @@ function findDown(world: World, id: string, now: number): Unready | undefined {
   return { ...outage, why: `service ${outage.name} ${state}`, isExcused: excuse !== undefined };
 }
 
-function findUnexcusedOutage(world: World, { id, row }: Stored<ServiceRow>, now: number): Outage | undefined {
+/** Undefined for an outage that the alert leaves out too, such as one in maintenance. */
+function findAlertableOutage(world: World, { id, row }: Stored<ServiceRow>, now: number): Outage | undefined {
   return serviceDown.check(row, id, world, now) === null ? undefined : decideServing(world, [id], new Map(), now).outages[0];
 }
 
