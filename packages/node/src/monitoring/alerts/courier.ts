@@ -111,13 +111,15 @@ export class Courier {
     const { groupMs, repeatMs } = row.spec;
     // The log's time may be ahead of the clock, so no wait is longer than its whole span.
     const after = (at: number, spanMs: number): number => now + Math.min(spanMs, at + spanMs - clusterNow);
+    // A sweep reads the same alerts again. If it could shorten a wait, a clock that was set ahead would end the wait early.
+    const keepsWait = changed === null && this.#nextNotificationAt < Infinity;
     for (const alert of isFresh || changed === null ? this.#context.world.all(alerts) : changed) {
       const status = deliveryStatus(row, alert);
       // A status with a time is news: the alert has begun to fire, or is resolved.
-      if (status !== null && "at" in status)
+      if (status !== null && "at" in status && !keepsWait)
         this.#nextNotificationAt = Math.min(this.#nextNotificationAt, after(status.at, groupMs));
-      else if (status?.is === "unanswered" && repeatMs > 0)
-        this.#remindAt = Math.min(this.#remindAt, after(row.delivered?.at ?? 0, repeatMs));
+      else if (status?.is === "unanswered" && repeatMs > 0 && this.#remindAt === Infinity)
+        this.#remindAt = after(row.delivered?.at ?? 0, repeatMs);
     }
   }
 

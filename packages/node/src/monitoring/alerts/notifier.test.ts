@@ -44,6 +44,10 @@ class Stage extends AlertBench {
     this.#wakeAt = 0;
   }
 
+  sweep(): void {
+    void this.#leader.reconcile({ changed: new Set(), due: [], sweep: true }, this.now);
+  }
+
   /** The titles of the attempts in this time. A pass comes only after an entry, or when it was asked for. */
   async during(ms: number): Promise<readonly string[]> {
     const before = this.attempts.length;
@@ -148,6 +152,17 @@ it("waits no longer when the log's time is ahead of the clock", async () => {
   stage.now -= minutes(600);
   stage.stepped = -minutes(600);
   expect(await stage.during(40_000)).toHaveLength(1);
+});
+
+it("goes on gathering alerts for one message when the clock is set ahead and a sweep follows", async () => {
+  const stage = new Stage();
+  stage.lose("r10");
+  expect(await stage.during(10_000)).toEqual([]);
+  stage.now += minutes(1);
+  stage.stepped = minutes(1);
+  stage.sweep();
+  stage.lose("r11");
+  expect(await stage.during(minutes(1))).toEqual(["WARNING: node r10 is lost (and 1 more)"]);
 });
 
 it("a heartbeat comes only while a quorum confirms the leader, and writes nothing", async () => {
