@@ -20,19 +20,22 @@ import { visitFrontPages, visitService } from "../delivery/routing/visit.ts";
 import type { TelemetryService } from "./telemetry/service.ts";
 
 type Parts = WorldParts &
-  Pick<AgentParts, "agents"> & { readonly telemetry: Pick<TelemetryService, "readRecentTraffic" | "readTrafficOf"> };
+  Pick<AgentParts, "agents"> & {
+    readonly telemetry: Pick<TelemetryService, "recentTraffic" | "readRecentTraffic" | "readAndCount">;
+  };
 
 const visitKinds = { true: visitService, "front-page": visitFrontPages };
 
 export function servingHandler(): Handler<Parts> {
   const running = new Map<string, Promise<Visit>>();
   /** Requests share a visit that is under way, so that no reader can flood a service. */
-  function visit({ store, agents }: Parts, service: string, kind: keyof typeof visitKinds): Promise<Visit> {
+  function visit({ store, agents, telemetry }: Parts, service: string, kind: keyof typeof visitKinds): Promise<Visit> {
     const key = `${kind} ${service}`;
     return running.getOrInsertComputed(key, () =>
-      visitKinds[kind]({ world: store.world, ask: (question) => agents.ask(question), sleep }, service).finally(() =>
-        running.delete(key),
-      ),
+      visitKinds[kind](
+        { world: store.world, ask: (question) => agents.ask(question), readAndCount: telemetry.readAndCount, sleep },
+        service,
+      ).finally(() => running.delete(key)),
     );
   }
 
@@ -44,21 +47,19 @@ export function servingHandler(): Handler<Parts> {
     const world = worldFor(parts.store.world, caller);
     const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
     const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
-    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => {
-      const now = Math.floor(parts.clock());
-      return { index, now, ...decideServing(world, ids, visits, now) };
-    };
+    const decide = (visits: ReadonlyMap<string, Visit | undefined>) => ({
+      index,
+      ...decideServing(world, ids, visits, parts.clock()),
+    });
     if (kind === "recent") {
       const traffic = await parts.telemetry.readRecentTraffic();
       return decide(new Map(ids.map((id) => [id, recallVisit(world, id, traffic, caller)])));
     }
     if (kind === "false") return decide(new Map());
     const toVisit = listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
-    // This reading comes before the watch, so that the next one counts what the watch sees apart from older requests.
-    const recent = kind === "front-page" ? undefined : await parts.telemetry.readTrafficOf(toVisit);
     const visits = toVisit.map(async (id) => {
       const seen = await visit(parts, id, kind);
-      const judged = recent === undefined ? seen : keepFailedVisitors(world, id, seen, recent, query.since);
+      const judged = kind === "front-page" ? seen : keepFailedVisitors(world, id, seen, parts.telemetry.recentTraffic);
       return [id, visitFor(caller, judged)] as const;
     });
     return decide(new Map(await Promise.all(visits)));

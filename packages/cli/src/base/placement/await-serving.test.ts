@@ -118,15 +118,12 @@ it("a success without a visitor says what it rests on", async () => {
   expect(await printed(page, page, page, page)).toMatch(/^[^\n]* 2 more\n$/);
 });
 
-it("errors from before a change are not held against it, also if it restarts nothing", async () => {
-  const call = async (_method: string, path: string) => {
-    const isRemembered = path.endsWith("visit=true");
-    return { now: 7_000, state: isRemembered ? "down" : "serves", outages: isRemembered ? [errors] : [] };
-  };
-  const api = { call: vi.fn<typeof call>(call) };
+it("a success without a visitor names the path that has failed last, and that Aether has not asked", async () => {
+  const askedPages = [{ host: "*", path: "/", status: 200 }];
+  const call = async () => ({ state: "serves", outages: [], askedPages, untriedPaths: [{ name: "notes/web", path: "/notes" }] });
   const err = vi.fn<Shell["err"]>();
-  const awaitEnding = await prepareEnding(api as unknown as Api, { err } as unknown as Shell, {});
-  await awaitEnding("the password is changed");
-  expect(api.call.mock.lastCall?.[1]).toBe("/v1/serving?visit=true&since=7000");
-  expect(err.mock.calls.flat().join("")).toBe("");
+  await awaitServing({ call } as unknown as Api, { err } as unknown as Shell, {});
+  expect(err.mock.calls.flat().join("")).toContain(
+    "nobody has tried /notes of notes/web since it failed; to be sure, repeat that request\n",
+  );
 });

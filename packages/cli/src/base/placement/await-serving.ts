@@ -19,8 +19,6 @@ export interface Awaiting {
   readonly before?: readonly Outage[];
   /** Front pages that failed before the command, as that of an API may always do. They are waited for and listed, but fail nothing. */
   readonly failedPages?: readonly Outage[];
-  /** When `before` was read, by the cluster's clock. The command may have repaired the cause of earlier errors without a restart. */
-  readonly since?: number | undefined;
   /** What is none of the command's business. It is not even listed. */
   readonly ignores?: (outage: Outage) => boolean;
   readonly withinMs?: number | undefined;
@@ -38,7 +36,8 @@ export interface Ending {
 interface Polled {
   readonly ending: Ending;
   readonly hasWaited: boolean;
-  readonly askedPages: readonly FrontPage[];
+  /** The last answer, if it has no outage. */
+  readonly success: Serving | undefined;
 }
 
 /** For a command that fails when time is over. One that only warns gives up sooner. */
@@ -64,10 +63,9 @@ export function readServing(
   api: Api,
   scope: ServingScope = {},
   visit: "true" | "false" | "front-page" | "recent" = "true",
-  since?: number,
-): Promise<Serving & { readonly now: number }> {
+): Promise<Serving> {
   const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
-  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit, since };
+  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
   // A call with a long timeout says in a script's log that it is slow, which a mere read of a busy member must not.
   const isVisit = visit !== "false" && visit !== "recent";
   return clientOf(api).findings.serving({ query, ...(isVisit && { timeoutMs: visitMs }) });
@@ -81,10 +79,11 @@ export async function readFailedPages(api: Api, scope: ServingScope): Promise<re
 /** Warns of what is still down, or says what a success without visitors rests on. The caller decides whether the command fails. */
 export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): Promise<Ending> {
   try {
-    const { ending, hasWaited, askedPages } = await poll(api, awaiting);
+    const { ending, hasWaited, success } = await poll(api, awaiting);
     shell.err(formatOutages(ending.down));
     if (hasWaited && ending.state === "serves" && awaiting.closingLine !== undefined) shell.err(`${awaiting.closingLine}\n`);
-    shell.err(formatAskedPages(askedPages));
+    shell.err(formatAskedPages(success?.askedPages ?? []));
+    shell.err(formatUntriedPaths(success?.untriedPaths ?? []));
     return ending;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -117,7 +116,6 @@ export async function prepareEnding(api: Api, shell: Shell, scope: ServingScope,
       scope,
       before,
       failedPages,
-      since: serving?.now,
       ignores,
       withinMs,
       closingLine: "it serves again",
@@ -131,7 +129,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   let lastStartingAt = performance.now();
   let unchanged = before;
   let hasWaited = false;
-  let askedPages: readonly FrontPage[] = [];
+  let success: Serving | undefined;
 
   const hasFailedBefore = ({ id, why }: Outage): boolean => failedPages.some((page) => page.id === id && page.why === why);
   // No such command brings a lost entrance back.
@@ -139,9 +137,9 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
     outage.rule !== "routes-unserved" && !before.some(({ id }) => id === outage.id) && !hasFailedBefore(outage);
 
   async function read(visit: "true" | "false") {
-    const serving = await readServing(api, scope, visit, awaiting.since);
+    const serving = await readServing(api, scope, visit);
     const { state, outages } = serving;
-    askedPages = outages.length === 0 ? (serving.askedPages ?? []) : [];
+    success = outages.length === 0 ? serving : undefined;
     const down = outages.filter((outage) => !ignores(outage));
     const causes = new Map(down.map(({ id, why }) => [id, why]));
     // Failing requests do not show while instances restart, and their paths vary.
@@ -164,7 +162,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<Polled> {
   }
 
   const ending = await waitFor({ what: "visitors are served", withinMs, everyMs: 250, waitsOut: isNotReady }, probe);
-  return { ending, hasWaited, askedPages };
+  return { ending, hasWaited, success };
 }
 
 export const failsRequests = ({ rule }: Outage): boolean => rule === "route-failing";
@@ -188,6 +186,16 @@ function formatAskedPages(pages: readonly FrontPage[]): string {
   const looksFailed = pages.some(({ status }) => status !== null && status >= 400);
   const reason = looksFailed ? "; that counts as serving, because the program has answered, and not with a server error" : "";
   return `${printable(asked)}${reason}\n`;
+}
+
+function formatUntriedPaths(paths: NonNullable<Serving["untriedPaths"]>): string {
+  const lines = paths.map(
+    ({ name, path }) => `nobody has tried ${path} of ${name} since it failed; to be sure, repeat that request`,
+  );
+  return lines
+    .slice(0, shownPagesMax)
+    .map((line) => `${printable(line)}\n`)
+    .join("");
 }
 
 function formatOutages(down: readonly Outage[]): string {

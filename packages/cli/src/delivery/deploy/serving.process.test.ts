@@ -89,6 +89,12 @@ it("a deployment that changes nothing fails as health does, though the visitors 
   expect(await deploy()).toMatchObject({ code: exit.notReady, stderr: expect.stringContaining("errors, as at /order") });
 });
 
+it("one request that succeeds settles it, as the message says", long, async () => {
+  expect((await deploy("--timeout", "1s")).stderr).toContain("one that succeeds settles it");
+  expect(await get({ port, path: "/order", headers: { host: "shop.test" } })).toMatchObject({ status: 200 });
+  expect(await deploy()).toMatchObject({ code: exit.done });
+});
+
 it("maintenance fails no deployment", long, async () => {
   await operator.succeed("ingress", "maintenance", "on", "shop/web");
   await setPassword("wrong", "--detach");

@@ -37,6 +37,8 @@ export interface Visit {
   readonly visitors: Traffic;
   /** Empty if the visitors' requests are conclusive. */
   readonly frontPages: readonly FrontPage[];
+  /** The visitors have come before the watch, so the cause of their errors may be repaired. */
+  readonly isRemembered?: true;
 }
 
 /** `paused`: nothing is wrong, but a part is stopped or in maintenance, or there is nothing to serve. */
@@ -47,6 +49,8 @@ export interface Serving {
   readonly outages: readonly Outage[];
   /** Of the services that nobody has visited. Absent if there are none. */
   readonly askedPages?: readonly (FrontPage & { readonly service: string })[];
+  /** For each of these services, a path that has failed and that nobody has asked for since. Absent if there are none. */
+  readonly untriedPaths?: readonly { readonly name: string; readonly path: string }[];
 }
 
 /** A database that refuses may fail only the writes, which are the smaller part of most sites' requests. */
@@ -67,7 +71,8 @@ export function decideServing(
     return outage.outlook === "blocked" ? outage : (findStoppedNeed(world, id) ?? outage);
   });
   const askedPages = ids.flatMap((service) => (visits.get(service)?.frontPages ?? []).map((page) => ({ ...page, service })));
-  const evidence = { outages, ...(askedPages.length > 0 && { askedPages }) };
+  const untriedPaths = ids.flatMap((id) => findUntriedPath(world, id, visits.get(id)) ?? []);
+  const evidence = { outages, ...(askedPages.length > 0 && { askedPages }), ...(untriedPaths.length > 0 && { untriedPaths }) };
   if (outages.some(({ outlook }) => outlook !== "starting")) return { state: "down", ...evidence };
   if (outages.length > 0) return { state: "starting", ...evidence };
   const isPaused = ids.length === 0 || ids.some((id) => isHeldBack(world, id));
@@ -130,7 +135,7 @@ function findStoppedNeed(world: World, id: string): Outage | undefined {
 }
 
 function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
-  const why = visit && (describeVisitors(world, visit.visitors) ?? describeFrontPages(visit.frontPages));
+  const why = visit && (describeVisitors(world, visit) ?? describeFrontPages(visit.frontPages));
   return why === undefined ? undefined : toOutage(world, id, { rule: "route-failing", why, outlook: "failing" });
 }
 
@@ -150,10 +155,21 @@ export function failsVisitors(world: World, visitors: Traffic): boolean {
 /** Whether these requests show how a service does. A single one that has failed shows no more than none. */
 export const isConclusive = ({ requests, errors }: Traffic): boolean => requests > errors || errors >= errorsMin;
 
-function describeVisitors(world: World, visitors: Traffic): string | undefined {
+function describeVisitors(world: World, { visitors, isRemembered }: Visit): string | undefined {
   if (!failsVisitors(world, visitors)) return undefined;
   const [path] = visitors.failedPaths ?? [];
-  return `its last visitors got errors${path === undefined ? "" : `, as at ${path}`}`;
+  const errors = `its last visitors got errors${path === undefined ? "" : `, as at ${path}`}`;
+  return isRemembered ? `${errors}; if that is repaired, repeat such a request: one that succeeds settles it` : errors;
+}
+
+/**
+ * Aether does not ask for such a path itself. Even a GET may have an effect, such as that of /cron or /install, which would now meet the
+ * repaired or restored data. And without the visitor's cookies it may get a login page, which proves nothing.
+ */
+function findUntriedPath(world: World, id: string, visit: Visit | undefined) {
+  if (visit === undefined || visit.frontPages.length === 0) return undefined;
+  const path = visit.visitors.failedPaths?.find((failed) => visit.frontPages.every((page) => page.path !== failed));
+  return path === undefined ? undefined : { name: fullNameOf(world, id), path };
 }
 
 function describeFrontPages(pages: readonly FrontPage[]): string | undefined {

@@ -15,6 +15,7 @@ import type { Finding, Severity } from "../../kernel/condition.ts";
 import { traceWork } from "../../scheduling/workload/trace.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { breachText } from "../alert-rule/wording.ts";
+import { findLastRepair } from "../health/failed-requests.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import type { Breach } from "./streaks.ts";
 import { trafficOfRoute } from "../../delivery/routing/counters.ts";
@@ -27,6 +28,8 @@ interface Counted {
   readonly at: number;
   /** Of the service's routing at that time. */
   readonly revision: number;
+  /** `findLastRepair` at that time. */
+  readonly repairedAt: number;
   readonly traffic: Traffic;
 }
 
@@ -63,7 +66,7 @@ export class TrafficEvaluator extends RuleEvaluator {
       if (isIdle && !firing.has(service)) continue;
       const row = this.world.get(routings, service)?.row;
       if (row === undefined || this.isGone(service) || !this.covers(service)) continue;
-      const newest = { at: now, revision: row.revision, traffic };
+      const newest = { at: now, revision: row.revision, repairedAt: findLastRepair(this.world, service), traffic };
       const sum = this.#advance(this.#windows, service, newest);
       const hasEvidence = traffic.requests > 0 && sum.requests >= requestsMin;
       const breach = hasEvidence ? this.#breach(service, row, sum, clusterNow) : null;
@@ -114,8 +117,9 @@ export class TrafficEvaluator extends RuleEvaluator {
   #advance(windows: Windows, key: string, newest: Counted): Traffic {
     const { measure, warning, critical } = this.rule;
     const badShare = measure === "errors" ? (warning ?? critical ?? 100) / 100 : 1 - latencyShare;
-    // Other instances serve now, and none has failed a request. So a repair ends the alert also while nobody visits.
-    const isOutdated = ({ revision }: Counted): boolean => revision !== newest.revision && newest.traffic.errors === 0;
+    // Other instances serve now or a database is repaired, and no request has failed. So the alert ends also while nobody visits.
+    const isOutdated = ({ revision, repairedAt }: Counted): boolean =>
+      (revision !== newest.revision || repairedAt < newest.repairedAt) && newest.traffic.errors === 0;
     const window: Counted[] = [];
     let requests = 0;
     for (const counted of [newest, ...(windows.get(key) ?? [])]) {

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { text } from "../../kernel/fields.ts";
-import { consistency, Count, listQuery, named, nextPage, paging, wholeNumber } from "../../kernel/route-shapes.ts";
+import { consistency, Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { listFindings } from "./list.ts";
 import { FindingShown, OutageShown } from "./shapes.ts";
@@ -43,7 +43,7 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
       "`application`, it is about all that you may see. The entrances watch the visitors for up to 2 s. If none comes, they ask for " +
       "the front page of each route (`askedPages`). `visit=false` leaves both out, and `visit=front-page` the watch. " +
       "Visitors who have failed since the application's last change count until one is served. " +
-      "After a repair that restarts nothing, give the `now` of an answer before it as `since`: earlier errors then do not count. " +
+      "After a change, `untriedPaths` has a path at which they have failed. No visitor's request is repeated. " +
       "`visit=recent` goes by the requests of the last minutes instead, as the cluster's health does. " +
       `At most ${visitedServicesMax} services are visited.`,
     query: {
@@ -51,16 +51,15 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
       volumes: Schema.optionalKey(text(8_000)),
       workloads: Schema.optionalKey(text(8_000)),
       visit: Schema.optionalKey(Schema.Literals(["true", "false", "front-page", "recent"])),
-      since: Schema.optionalKey(wholeNumber(0, Number.MAX_SAFE_INTEGER)),
     },
     success: named(
       "Serving",
       Schema.Struct({
         index: Count,
-        now: Count,
         state: Schema.Literals(servingStates),
         outages: Schema.Array(OutageShown),
         askedPages: Schema.optionalKey(Schema.Array(AskedPage)),
+        untriedPaths: Schema.optionalKey(Schema.Array(Schema.Struct({ name: Schema.String, path: Schema.String }))),
       }),
     ),
   }),

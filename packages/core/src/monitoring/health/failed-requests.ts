@@ -8,13 +8,14 @@ import {
   type Visit,
 } from "../../delivery/application/serving.ts";
 import { endsUpStopped, services } from "../../delivery/application/state.ts";
-import { addTraffic, noTraffic } from "../../delivery/routing/counters.ts";
+import { addTraffic, joinPaths, noTraffic } from "../../delivery/routing/counters.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { listActive } from "../../scheduling/workload/instance-faults.ts";
 import { listNeeded } from "../../scheduling/workload/trace.ts";
+import { passwordChanges } from "../../storage/password-change/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { roundMs } from "../telemetry/measures.ts";
 
@@ -65,14 +66,17 @@ export function recallVisit(world: World, id: string, recent: RecentCounts, read
 /**
  * A watch is short, visitors who give up are no sign of a recovery, and a front page may be static. So the errors that the member remembers
  * stand in for a visit that has met nobody. They end when a visitor is served, or when the service or one that it may need changes.
- * A repair that restarts nothing leaves no such trace, so its author names its beginning as `repairedAt`.
+ * After such a change only their paths remain, for a person to try.
  */
-export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts, repairedAt = -Infinity): Visit {
+export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts): Visit {
   if (isConclusive(visit.visitors)) return visit;
-  const counts = listRecent(id, recent).filter(({ since }) => since >= repairedAt);
+  const counts = listRecent(id, recent);
   const lastServed = counts.findIndex(({ traffic }) => traffic.errors === 0);
-  const visitors = findFailures(world, id, lastServed < 0 ? counts : counts.slice(0, lastServed));
-  return visitors === undefined ? visit : { visitors, frontPages: [] };
+  const unserved = lastServed < 0 ? counts : counts.slice(0, lastServed);
+  const visitors = findFailures(world, id, unserved);
+  if (visitors !== undefined) return { visitors, frontPages: [], isRemembered: true };
+  const failedPaths = joinPaths(visit.visitors.failedPaths, sumCounts(unserved).failedPaths);
+  return { ...visit, visitors: { ...visit.visitors, failedPaths } };
 }
 
 /** Since a service has lacked another. The count with the first errors may have begun a round earlier, so its successes prove nothing. */
@@ -106,5 +110,12 @@ function findFailuresSinceChange(world: World, id: string, counts: readonly Coun
 function findLastChange(world: World, id: string): number {
   const instances = listCompanions(world, id).flatMap((each) => listActive(world, each));
   const times = instances.filter((instance) => isReady(world, instance)).map(({ at }) => at);
-  return Math.max(world.get(routings, id)?.at ?? 0, ...times);
+  return Math.max(world.get(routings, id)?.at ?? 0, findLastRepair(world, id), ...times);
+}
+
+/** When a database that the service may need has last got its password, or 0. That may restart nothing, so no instance shows it. */
+export function findLastRepair(world: World, id: string): number {
+  if (world.count(passwordChanges) === 0) return 0;
+  const ends = listCompanions(world, id).flatMap((each) => world.get(passwordChanges, each)?.row.end ?? []);
+  return Math.max(0, ...ends.filter(({ fault }) => fault === null).map(({ at }) => at));
 }

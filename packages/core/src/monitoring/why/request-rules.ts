@@ -11,6 +11,7 @@ import {
   countLastRequests,
   findFailures,
   findFailuresSince,
+  findLastRepair,
   listRecent,
   rememberedMs,
   settleMs,
@@ -210,8 +211,9 @@ function readRequests(service: string, side: Side, inquiry: Inquiry): Reading | 
     lastSuccessAt,
   });
   // The series lags behind the counts, and tells no clients apart. So where there are counts, it only dates a failure.
-  const ofPresentInstances = counts.filter(({ since }) => side.ready.every(({ at }) => at <= since));
-  const isRefuted = countsOf !== undefined && recalled === undefined && !failsVisitors(world, sumCounts(ofPresentInstances));
+  const changedAt = Math.max(findLastRepair(world, service), ...side.ready.map(({ at }) => at));
+  const sinceChange = counts.filter(({ since }) => since >= changedAt);
+  const isRefuted = countsOf !== undefined && recalled === undefined && !failsVisitors(world, sumCounts(sinceChange));
   if (run.state === "lasting" && isRefuted) return undefined;
   const from = run.state === "lasting" ? run.at : newest.at;
   const lastGoodCount = counts.find(({ since, traffic }) => since < from && traffic.requests > 0 && traffic.errors === 0);

@@ -10,6 +10,7 @@ import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import { frontPageTopic } from "@aether/core/internal/delivery/routing/front-page";
 import { describe, expect, it } from "vitest";
 import type { Question } from "../../cluster/agent-sessions/questions.ts";
+import { trafficReader } from "../routing/read-traffic.ts";
 import { visitService } from "../routing/visit.ts";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
@@ -48,7 +49,7 @@ async function decide({ world, clock }: Site, outside: Outside = {}) {
   const pages =
     frontPage === null ? undefined : [{ host: "web.example.com", path: "/", status: frontPage === "hangs" ? null : frontPage }];
   const ask = async ({ topic }: Question) => [{ name: "edge", body: topic === frontPageTopic ? pages : read() }];
-  const ports = { world, ask, sleep: async () => steps++ };
+  const ports = { world, ask, readAndCount: trafficReader(world, ask), sleep: async () => steps++ };
   const ids = listInScope(world, scope);
   const visits = listToVisit(world, ids, clock.now()).map(
     async (id) => [id, visitFor({ role }, await visitService(ports, id))] as const,

@@ -4,7 +4,7 @@ import { isConclusive, type Visit } from "@aether/core/internal/delivery/applica
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import { addTraffic, noTraffic, withoutNegatives } from "@aether/core/internal/delivery/routing/counters";
 import { frontPageMs, frontPageTopic, type FrontPage } from "@aether/core/internal/delivery/routing/front-page";
-import { TrafficMeter } from "@aether/core/internal/delivery/routing/traffic";
+import { TrafficMeter, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
@@ -13,6 +13,8 @@ import { trafficReader } from "./read-traffic.ts";
 export interface VisitPorts {
   readonly world: World;
   readonly ask: (question: Question) => Promise<readonly Reply[]>;
+  /** The member remembers this reading, so that its next one counts what the watch sees apart from older requests. */
+  readonly readAndCount: (services: readonly string[]) => Promise<readonly TrafficReading[]>;
   readonly sleep: (ms: number) => Promise<unknown>;
 }
 
@@ -38,10 +40,10 @@ export const visitFrontPages = async (ports: VisitPorts, service: string): Promi
   frontPages: await askForFrontPages(ports, service),
 });
 
-async function watchVisitors({ world, ask, sleep }: VisitPorts, service: string): Promise<Traffic> {
+async function watchVisitors({ world, ask, readAndCount, sleep }: VisitPorts, service: string): Promise<Traffic> {
   const read = trafficReader(world, ask);
   const meter = new TrafficMeter(service);
-  const first = await read([service]);
+  const first = await readAndCount([service]);
   meter.advance(first);
   const sides = first.flatMap((reading) => reading.sides);
   // Nobody waits for the visitors of a release that has never had one.

@@ -11,6 +11,7 @@ import { WorkloadRestarted } from "@aether/core/internal/workloads/workload/even
 import { registry } from "@aether/core/internal/registry";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
+import { passwordRepair } from "../why/testing/visited-site.ts";
 import { client, failing, serving, withDatabase, type WatchedSite } from "./testing/watched-site.ts";
 
 const roundMs = 10_000;
@@ -115,6 +116,16 @@ describe("failing requests", () => {
     await site.pass(30_000);
     expect(askHealth(site, onlyVisitor).status).toBe("healthy");
   });
+});
+
+it("the alert for failed requests ends with a repair of the database's password, also if nobody visits", async () => {
+  const site = await serving(withDatabase);
+  await site.visit(3, failing);
+  await site.visit(12);
+  expect(site.findings).toContain("route-failing:web critical");
+  site.apply(passwordRepair("db"));
+  await site.visit(12);
+  expect(site.findings).not.toContain("route-failing:web critical");
 });
 
 describe("a stopped service", () => {

@@ -140,11 +140,8 @@ export class TelemetryService {
     return this.recentTraffic;
   };
 
-  /** Asks the entrances first, and shares no earlier reading. */
-  readonly readTrafficOf = async (services: readonly string[]): Promise<RecentTraffic> => {
-    await this.#traffic.readFailuresOf(services, this.#parts.clock());
-    return this.recentTraffic;
-  };
+  /** A new reading, which `recentTraffic` then includes. */
+  readonly readAndCount = (services: readonly string[]) => this.#traffic.readFailuresOf(services, this.#parts.clock());
 
   readonly onTraffic: TrafficHistory["onRound"] = (listener) => this.#traffic.onRound(listener);
 

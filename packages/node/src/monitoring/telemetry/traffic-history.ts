@@ -131,13 +131,14 @@ export class TrafficHistory {
     await this.readFailuresOf(wanted, at);
   }
 
-  async readFailuresOf(services: readonly string[], at: number): Promise<void> {
+  async readFailuresOf(services: readonly string[], at: number): Promise<readonly TrafficReading[]> {
     const wanted = services.flatMap((service) => this.#keep(service)?.failures ?? []);
-    if (wanted.length === 0) return;
+    if (wanted.length === 0) return [];
     const readings = await this.#read(services);
-    if (readings.length === 0) return;
+    if (readings.length === 0) return [];
     for (const failures of wanted) failures.take(readings, at);
     this.version++;
+    return readings;
   }
 
   series(service: string, now: number, lastMs: number): TrafficSeries {

@@ -10,7 +10,7 @@ import { operator } from "@aether/core/internal/testing/rules-bench";
 import { registry } from "@aether/core/internal/registry";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
-import { VisitedSite } from "./testing/visited-site.ts";
+import { passwordRepair, VisitedSite } from "./testing/visited-site.ts";
 import { unready } from "./testing/why-site.ts";
 
 const cache = '[[services]]\nname = "cache"\ncommand = ["run"]\ncpu = 0.1\nports = [{ name = "tcp", protocol = "tcp" }]\n';
@@ -83,6 +83,17 @@ describe("health, why and the lists agree", () => {
     await site.release(serviceText(2));
     await site.visit(1, 500);
     await expectAll(site, false);
+  });
+
+  it("on a repair of a database's password, which restarts nothing", async () => {
+    const site = await afterExec(withCache(1));
+    await site.visit(4, 500);
+    site.apply(passwordRepair("cache", "the database refuses"));
+    await expectAll(site, true);
+    site.apply(passwordRepair("cache"));
+    await expectAll(site, false);
+    await site.visit(4, 500);
+    await expectAll(site, true);
   });
 
   it("on when errors are forgotten", async () => {

@@ -2,6 +2,7 @@
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
 import { stepMs } from "@aether/core/internal/monitoring/why/chain";
+import { PasswordChangeBegun, PasswordChangeEnded } from "@aether/core/internal/storage/password-change/events";
 import { WhySite } from "./why-site.ts";
 
 export class VisitedSite extends WhySite {
@@ -17,8 +18,9 @@ export class VisitedSite extends WhySite {
     return service === "web" ? { times: steps.map(([at]) => at), requests: sum("requests"), errors: sum("errors") } : undefined;
   };
 
-  async visit(requests: number, status: 200 | 500): Promise<void> {
-    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, errors: status === 500 ? requests : 0 } });
+  async visit(requests: number, status: 200 | 500, path?: string): Promise<void> {
+    const failures = status === 500 && { errors: requests, ...(path !== undefined && { failedPaths: [path] }) };
+    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, ...failures } });
     await this.pass(1_000);
   }
 
@@ -38,3 +40,9 @@ export class VisitedSite extends WhySite {
     await this.pass(30_000);
   }
 }
+
+/** The database gets the password that its secret has already, so nothing restarts. */
+export const passwordRepair = (service: string, fault: string | null = null) => [
+  PasswordChangeBegun.of(service, { volume: `${service}.0.data`, logins: [], staged: [], node: "a1" }),
+  PasswordChangeEnded.of(service, { fault, restarted: [] }),
+];
