@@ -1,10 +1,11 @@
 /** What has happened near the things of a chain at about the time of its symptom. Nothing here is claimed to be a cause. */
 import { siblingsOf } from "../../delivery/deployment/siblings.ts";
-import { deployments } from "../../delivery/deployment/state.ts";
-import { serviceOf } from "../../delivery/release/release.ts";
+import { deployments, deploymentsOf } from "../../delivery/deployment/state.ts";
+import { serviceOf, workloadName } from "../../delivery/release/release.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
+import { serviceIdOf } from "../../workloads/workload/state.ts";
 import { link, type Inquiry } from "./chain.ts";
-import { isHappening, readHappening } from "./happenings.ts";
+import { findRollbackEnd, isHappening, readHappening } from "./happenings.ts";
 import { nodeTopic, nounOf, topicOfThing, workTopic, type Logged } from "./history.ts";
 import type { Link } from "./shapes.ts";
 import { findDependencies } from "./dependencies.ts";
@@ -34,6 +35,7 @@ export function listCoincidences(things: readonly string[], chain: readonly Link
       (logged) =>
         isHappening(logged) && logged.at >= from && logged.at <= until && !inChain.has(logged.index) && !repeatsChain(logged),
     )
+    .filter((logged) => !isRolledBack(logged, inquiry))
     .toSorted((a, b) => b.index - a.index);
   const found = new Map<string, Link>();
   const listedReleases = new Set<string>();
@@ -52,6 +54,19 @@ export function listCoincidences(things: readonly string[], chain: readonly Link
     found.set(text, link(`${nounOf(logged.event)}/${logged.event.id}`, text + by, logged));
   }
   return [...found.values()];
+}
+
+/** A release that no longer runs explains nothing, and neither do the failures of its instances. */
+function isRolledBack({ event: { type, id }, at }: Logged, { world }: Inquiry): boolean {
+  if (type !== "DeploymentRequested" && type !== "PlacementLinesKept") return false;
+  const service = serviceIdOf(world, id.split(".", 1)[0] ?? "");
+  return deploymentsOf(world, service).some((deployment) => {
+    const { release, requestedAt } = deployment.row;
+    const isOwn =
+      id === deployment.id ||
+      (type === "PlacementLinesKept" && id.startsWith(`${workloadName(service, release)}.`) && at >= requestedAt);
+    return isOwn && at <= (findRollbackEnd(world, deployment) ?? -Infinity);
+  });
 }
 
 function describe(logged: Logged, inquiry: Inquiry): string | undefined {

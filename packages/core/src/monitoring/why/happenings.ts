@@ -6,8 +6,9 @@ import { revokedAfterReplacement, revokedForReplacement } from "../../cluster/cl
 import { ServiceReleased } from "../../delivery/application/events.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { services } from "../../delivery/application/state.ts";
-import { deployments, deploymentsOf } from "../../delivery/deployment/state.ts";
+import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
+import type { World } from "../../kernel/world.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { VolumeJobEnded, type VolumeJobRequested } from "../../storage/job/events.ts";
@@ -96,12 +97,18 @@ const order =
     return { weight, explanation: describe(logged, inquiry, `${subject} ${endings[ending?.event.type ?? ""] ?? underWay}`) };
   };
 
+/** When a rollback ended the release's effect, whether during its deployment or as the next one. */
+export function findRollbackEnd(world: World, { id, row }: Deployment): number | undefined {
+  if (row.state === "rolled-back") return row.since;
+  const next = deploymentsOf(world, serviceOf(id)).findLast((each) => each.row.release.number > row.release.number);
+  return next?.row.cause === "rollback" && next.row.state === "completed" ? next.row.since : undefined;
+}
+
 const release: Reader = ({ event }, inquiry) => {
   const deployment = inquiry.world.get(deployments, event.id);
   if (deployment === undefined) return undefined;
   const { row } = deployment;
-  const next = deploymentsOf(inquiry.world, serviceOf(event.id)).findLast((each) => each.row.release.number > row.release.number);
-  const undoneAt = next?.row.cause === "rollback" && next.row.state === "completed" ? next.row.since : undefined;
+  const undoneAt = findRollbackEnd(inquiry.world, deployment);
   const weight = isTakenBack(row.state) ? weights.none : weights.definition;
   const isRollback = row.cause === "rollback";
   return { ...describeRelease(inquiry, deployment), span: spanOfRelease(row, inquiry.now), undoneAt, weight, isRollback };

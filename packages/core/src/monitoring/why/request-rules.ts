@@ -1,5 +1,4 @@
 /** What the entrances' counts show of a service whose instances are ready: errors, or requests that have begun to hang, be refused or be slow. */
-import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { failsVisitors, hasFailingShare, listToVisit } from "../../delivery/application/serving.ts";
 import { computeSides, type Side } from "../../delivery/application/sides.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -19,7 +18,7 @@ import {
   type CountedRequests,
 } from "../health/failed-requests.ts";
 import { roundMs } from "../telemetry/measures.ts";
-import { because, countsMs, isTenant, link, notBefore, reportedWithinMs, rootOf, stepMs, unknown, withNote } from "./chain.ts";
+import { because, countsMs, link, notBefore, rootOf, stepMs, unknown } from "./chain.ts";
 import type { Explanation, Inquiry } from "./chain.ts";
 import { spanOfRelease } from "./definitions.ts";
 import { listEndedOutages } from "./ended-outages.ts";
@@ -118,25 +117,14 @@ export function explainRequests(
   // A need that has failed since the onset comes first. The earlier errors may be over, and no undo of theirs would bring the service back.
   const isOvertaken = unmetNeeds.some((need) => !precedes(need, onset));
   const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
-  if (cause === undefined) {
-    const unexplained: Explanation = {
-      ...unknown(effect, suggestChecks(name, at, inquiry)),
-      gravity,
-      note: describeOutside(template),
-    };
-    const isEarly = inquiry.now - onset.at < reportedWithinMs;
-    return isEarly
-      ? withNote(unexplained, "no cause is known yet, but a node may take a minute to report a fault: ask again")
-      : unexplained;
-  }
+  if (cause === undefined) return { ...unknown(effect, suggestLogs(name, at)), gravity, note: describeOutside(template) };
   return because(notBeforeRelease(notBefore(effect, cause), service, cause, inquiry), withOutsideRival(cause, template), gravity);
 }
 
-/** The cause may be in the log of any service of the application. The status shows a tunnel's unanswered probes before its node reports them. */
-function suggestChecks(name: string, failingSince: number, inquiry: Inquiry): string {
+/** The cause may be in the log of any service of the application. */
+function suggestLogs(name: string, failingSince: number): string {
   const since = minuteText(failingSince - stepMs).replace(" UTC", "");
-  const logs = `aether logs ${name.replace(/\/[^/]*$/, "/")} --since '${since}'`;
-  return networkSettingsOf(inquiry.world) === undefined || isTenant(inquiry) ? logs : `${logs}; aether network status`;
+  return `aether logs ${name.replace(/\/[^/]*$/, "/")} --since '${since}'`;
 }
 
 /** Begins with the requests that have failed since the service has lacked this need. The series has them only some steps later. */

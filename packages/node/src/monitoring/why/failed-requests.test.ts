@@ -224,6 +224,42 @@ it("does not put errors down to an outage that began after them", async () => {
   expect(await site.chain("shop")).toMatch(/^shop\/web answers 100 % /);
 });
 
+describe.each([
+  [
+    "by itself",
+    async (site: VisitedSite) => {
+      site.failing.set("web-r2", unready("404"));
+      await site.deploy(serviceText(2));
+      site.keepLines("web-r2", "cannot start");
+    },
+  ],
+  [
+    "by a person",
+    async (site: VisitedSite) => {
+      await site.release(serviceText(2));
+      await site.pass(60_000);
+      await site.order("RevertService", "web");
+    },
+  ],
+])("a release that was rolled back %s", (_, tryRelease) => {
+  async function rolledBack(): Promise<VisitedSite> {
+    const site = await afterExec(serviceText(1));
+    await tryRelease(site);
+    await site.pass(400_000);
+    await site.visit(4, 200);
+    await site.pass(100_000);
+    return site;
+  }
+
+  it("is not listed beside a later failure", async () => {
+    const site = await rolledBack();
+    await site.visit(4, 500);
+    const { chain, coincidences } = await site.ask("shop");
+    expect(chain[0]?.text).toContain("with an error");
+    expect([...chain, ...coincidences].map(({ text }) => text).join("\n")).not.toMatch(/release 2 |web-r2/);
+  });
+});
+
 it("dates a failure from after the last request that succeeded", async () => {
   const site = await afterExec(serviceText(1));
   await site.visit(4, 500);
@@ -250,8 +286,8 @@ describe("a command in an instance", () => {
     const site = await failingAfterExec();
     const { cause, coincidences, note, next } = await site.ask("shop");
     expect([cause, coincidences[0]?.text]).toEqual(["unknown", expect.stringContaining('"sh" was run in shop/web-r1.0')]);
-    expect(note).toContain("no cause is known yet");
-    expect(next).toMatch(/^aether logs shop\/ --since '[\d-]+ \d\d:\d\d'; aether network status$/);
+    expect(note).not.toContain("ask again");
+    expect(next).toMatch(/^aether logs shop\/ --since '[\d-]+ \d\d:\d\d'$/);
   });
 
   it("leaves its place to no weaker suspect meanwhile", async () => {
