@@ -21,6 +21,12 @@ it("advises a start first while that can keep everything", () => {
   expect(advise([], ["n2", "n3"])?.next.command).toBe("aether cluster start");
 });
 
+it("on own hosts begins with the servers that do not answer", () => {
+  expect(advise(["n3"], null, "hosts")?.summary).toBe(
+    "first switch on the servers of n1, n2 and check their network; if they run already: aether cluster start",
+  );
+});
+
 it("advises a rebuild when no machine is left", () => {
   expect(advise([], [])?.next.command).toBe("aether cluster rebuild FILE");
 });

@@ -4,6 +4,7 @@
  */
 import { byRole, labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
+import { serversFirst } from "@aether/core/internal/monitoring/health/wording";
 import type { Connection } from "../context/connection.ts";
 import { clusterFolder } from "../home/home.ts";
 import { readJournal, type Journal } from "../home/journal.ts";
@@ -39,6 +40,11 @@ const recentLists = new WeakMap<Connection, { readonly until: number; readonly l
 
 export const nodeOfInstance = ({ labels, name }: Instance): string => labels[labelKeys.node] ?? name;
 export const adviceText = ({ summary, next }: QuorumAdvice): string => `${summary}; ${next.when}: ${next.command}`;
+export const startBringsBack = "aether cluster start brings back members that are down";
+
+/** Only this computer's own processes and a cloud's machines can be started from here. On another computer, a view may show neither. */
+export const mayBeOnHosts = ({ members }: Pick<ClusterView, "members">): boolean =>
+  members.every(({ state, machine }) => state === null && machine === undefined);
 
 /** Completes a view that shows no quorum. The members are asked again where the vendor has them, since a healed one has a new address. */
 export async function viewWithMachines(first: ClusterView, connection: Connection, shell: Here): Promise<MachinesView> {
@@ -78,7 +84,9 @@ export function adviseOnQuorum(
       ? `if ${others.join(", ")} are lost for good`
       : `if machines are deleted, with your credentials for ${vendor}`;
     const next = { when, command: recoverLine(survivor, isOnHosts ? others : []) };
-    return { deleted: [], isLost: false, summary: "aether cluster start brings back members that are down", next };
+    const silent = members.filter(({ answers }) => !answers).map(({ name }) => name);
+    const summary = isOnHosts ? `${serversFirst(silent.join(", "))}: aether cluster start` : startBringsBack;
+    return { deleted: [], isLost: false, summary, next };
   }
   const deleted = names.filter((member) => !existing.includes(member));
   if (existing.length === 0) {

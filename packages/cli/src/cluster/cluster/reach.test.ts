@@ -149,6 +149,14 @@ describe("a node that the leader has replaced", () => {
     expect(alone.members.map(({ reach }) => reach)).toEqual(["here", "nowhere", "nowhere"]);
   });
 
+  it("is to be switched on first, if nothing shows that this computer can start it", async () => {
+    await writeOldJournal();
+    const advise = (view: Awaited<ReturnType<typeof look>>): string =>
+      renderStatus({ ...view, backup: null }, { paint: (_colour, words) => words, columns: 500 }, false);
+    expect(advise(await look({}))).toContain("next: first switch on the servers");
+    expect(advise(await look({ [publicOf(1)]: ["n1", 1] }))).toContain("next: aether cluster start");
+  });
+
   it("is silent, as any, at an address where this computer has reached it", async () => {
     await writeOldJournal();
     const { members } = await look({ [publicOf(1)]: ["n1", 1], [privateOf(4)]: ["n3", 4] });

@@ -41,7 +41,14 @@ import { findPromotions, renderPromotions, type Promotion } from "./promotions-t
 import { renderNotes } from "./status-notes.ts";
 import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
 import { countWorkloads, renderWorkloads, type WorkloadCounts } from "./workloads-text.ts";
-import { adviceText, viewWithMachines, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
+import { serversFirst } from "@aether/core/internal/monitoring/health/wording";
+import {
+  adviceText,
+  mayBeOnHosts,
+  startBringsBack,
+  viewWithMachines,
+  type QuorumAdvice,
+} from "../../base/members/lost-quorum.ts";
 import { renderHistory } from "./history-text.ts";
 
 /** The members and the summaries printed above them. A part is null or absent if no member reported it, or if it has nothing to show. */
@@ -229,10 +236,11 @@ function agreementText({ digests, members }: ClusterView, paint: Paint): string 
 }
 
 /** `otherCluster`: no member answers, and a member of a cluster with the same CA and another id does. */
-function adviceWithoutQuorum({ otherCluster, advice }: StatusView): string {
+function adviceWithoutQuorum({ otherCluster, advice, members }: StatusView): string {
   if (advice !== undefined) return adviceText(advice);
   if (otherCluster === true) return "another cluster answers there, as after a recovery: ask an operator for a new access file";
-  return "aether cluster start brings back members that are down; if their disks are lost for good: aether cluster recover --help";
+  const first = mayBeOnHosts({ members }) ? `${serversFirst()}: aether cluster start` : startBringsBack;
+  return `${first}; if their disks are lost for good: aether cluster recover --help`;
 }
 
 /** A `wide` column shows only with `-o wide`. A narrow terminal drops the columns that have a `spare` rank. */

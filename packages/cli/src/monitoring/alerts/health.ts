@@ -1,7 +1,7 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
 import { members as memberTable } from "@aether/core/internal/cluster/member/state";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
-import { noQuorumReason, buildReason, withStatus } from "@aether/core/internal/monitoring/health/wording";
+import { noQuorumReason, buildReason, serversFirst, withStatus } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
 import { locatePages } from "../../base/bundle/manual-pages.ts";
 import { clientOf } from "../../base/context/api.ts";
@@ -17,7 +17,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { type Shell, type Paint } from "../../base/terminal/shell.ts";
 import { paintSeverity, remediesOf } from "./alerts.ts";
 import { withWorstCase } from "../rehearsal/worst-case.ts";
-import { viewWithMachines, type MachinesView, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
+import { mayBeOnHosts, viewWithMachines, type MachinesView, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
 import { groupByOrigin } from "@aether/core/internal/monitoring/finding/order";
 import { waitFor } from "../../base/terminal/wait.ts";
 
@@ -118,19 +118,20 @@ async function askVerdict(connection: Connection, { members, leader }: ClusterVi
 function seenFromHere({ name, index, leader, quorum, members, otherCluster }: ClusterView): Omit<Verdict, "status" | "headline"> {
   // "nowhere": it does not answer, and is not one that only the leader can reach. One without an address has not joined yet.
   const down = members.filter(({ reach, address }) => reach === "nowhere" && address !== null);
+  const isOnHosts = mayBeOnHosts({ members });
   const other = {
     summary: "another cluster answers there, as after a recovery",
     next: { when: "with a new access file from an operator", command: "aether context import FILE" },
   };
   const nobody = {
     summary: "no member answers from here",
-    next: { when: "if the network is not at fault", command: "aether cluster start" },
+    next: { when: isOnHosts ? serversFirst("the members") : "if the network is not at fault", command: "aether cluster start" },
     alternatives: [{ when: "if every member is lost, with the recovery file", command: "aether cluster rebuild FILE" }],
     needsPerson: true,
   };
   const reasons = members.some(({ answers }) => answers)
     ? [
-        ...(quorum.holds ? [] : [noQuorumReason(quorum)]),
+        ...(quorum.holds ? [] : [noQuorumReason(quorum, isOnHosts)]),
         ...down.map((member) => {
           const provider = member.machine?.provider ?? (member.host === undefined ? "local" : "hosts");
           return buildReason("member-down", "warning", downFinding(member.name, provider as "local", quorum.holds), {

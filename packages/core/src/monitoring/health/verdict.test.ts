@@ -5,6 +5,7 @@ import { downFinding } from "../../cluster/member/conditions.ts";
 import { NodeDrained, NodeDrainStarted, NodeLost } from "../../cluster/member/events.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { evaluateHealth } from "./verdict.ts";
+import { noQuorumReason } from "./wording.ts";
 
 const verdict = ({ world }: AlertBench, leader: string | null = "n1", ...unheard: readonly string[]) =>
   evaluateHealth(world, 1, { member: "n1", leader, unheard });
@@ -54,6 +55,12 @@ it("brings a member back as its kind of cluster does", () => {
     command: "aether cluster start",
   });
   expect(downFinding("n2", "hosts").action).toBeUndefined();
+});
+
+it("without a quorum on own hosts, the servers come first and a recovery last", () => {
+  const { next, remedies } = noQuorumReason({ voters: 3, needed: 2, answering: 1, holds: false }, true);
+  expect(next.when).toMatch(/^first switch on the servers/);
+  expect(remedies?.map(({ command }) => command)).toEqual(["aether cluster start", "aether cluster recover"]);
 });
 
 it("makes one reason of a rack, and none of what is silenced", () => {

@@ -64,7 +64,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
   // The alerts of these two rules are left out, because `down` and `margin` say the same from what is seen now.
   const audible = firing.filter(({ silenced, rule }) => !silenced && rule !== memberDown.name && rule !== quorumMargin.name);
   const reasons = [
-    ...(quorum.holds ? [] : [noQuorumReason(quorum)]),
+    ...(quorum.holds ? [] : [noQuorumReason(quorum, cluster?.provider === "hosts")]),
     ...down.flatMap((id) =>
       observedReason(world, memberDown, { noun: members.name, id }, describeSilentMember(world, id, quorum.holds)),
     ),

@@ -20,7 +20,11 @@ export function buildReason(rule: string, severity: Severity, finding: Finding, 
   return { rule, ...statementOf(statement), ...detail, thing, alert: null, count: 1, since: null, acknowledged: false };
 }
 
-export function noQuorumReason({ voters, needed, answering }: Verdict["quorum"]): Reason {
+/** The daemon of an own host starts with its server, and `aether cluster start` cannot reach a server that is off. */
+export const serversFirst = (members = "the members that do not answer"): string =>
+  `first switch on the servers of ${members} and check their network; if they run already`;
+
+export function noQuorumReason({ voters, needed, answering }: Verdict["quorum"], isOnHosts: boolean): Reason {
   if (answering >= needed)
     return buildReason("no-quorum", "critical", {
       summary: "no member leads; an election takes some seconds",
@@ -28,10 +32,8 @@ export function noQuorumReason({ voters, needed, answering }: Verdict["quorum"])
     });
   return buildReason("no-quorum", "critical", {
     summary: `no quorum: ${answering} of ${counted(voters, "voter")} answer, ${needed} needed; nothing is changed, evaluated or sent`,
-    next: {
-      when: "if the members' disks are lost, see `aether cluster recover`; otherwise",
-      command: "aether cluster start",
-    },
+    next: { when: isOnHosts ? serversFirst() : "to bring the members back", command: "aether cluster start" },
+    alternatives: [{ when: "if their disks are lost", command: "aether cluster recover" }],
     needsPerson: true,
   });
 }
