@@ -40,6 +40,8 @@ export interface FleetPlan {
   readonly faults: readonly Fault[];
   /** What a person should agree to first. */
   readonly warnings: readonly string[];
+  /** The part of `warnings` that only names what is removed. A git source has its own rule for that. The API leaves it out. */
+  readonly removalWarnings: readonly string[];
   /**
    * The warnings for applying with `rollOut`. Absent if that would start nothing, and empty if it would reach no node yet.
    */
@@ -82,8 +84,12 @@ export function planFleet(world: World, given: FleetSpec, prune: boolean): Fleet
   const versions = allKinds.map((kind) =>
     specsIn(before, kind).map(([name]) => [name, world.get(kinds[kind].table, name)?.index]),
   );
+  const removalWarnings = listWarning(
+    removed.map(({ kind, name }) => objectText(kind, name)),
+    "this removes",
+  );
   const warnings = [
-    ...warnOfRemovals(changes),
+    ...removalWarnings,
     ...consentWarnings(consents),
     ...(changes.some(({ kind }) => kind === "pools" || kind === "classes") ? nodeWarnings(world, before, after) : []),
   ];
@@ -99,6 +105,7 @@ export function planFleet(world: World, given: FleetSpec, prune: boolean): Fleet
       ...limitFaults(after),
     ],
     warnings,
+    removalWarnings,
     ...(rollouts && { rollouts }),
     unlisted: allKinds.flatMap(unlisted).length,
   };
@@ -217,11 +224,6 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
       "workloads must leave nodes whose class runs none:",
     ),
   ];
-}
-
-export function warnOfRemovals(changes: readonly Change[]): readonly string[] {
-  const names = changes.flatMap(({ kind, name, after }) => (after === null ? objectText(kind, name) : []));
-  return listWarning(names, "this removes");
 }
 
 /** One warning that names the first five, or none if there are no names. */

@@ -39,6 +39,12 @@ interface Unready extends Outage {
   readonly isExcused: boolean;
 }
 
+/** As in "service NAME STATE: CAUSE". */
+interface Downtime {
+  readonly state: string;
+  readonly cause: string;
+}
+
 const routeFailing = "route-failing";
 const namedMax = 3;
 
@@ -118,47 +124,37 @@ function isStoppedService(world: World, id: string): boolean {
 function findDown(world: World, id: string, now: number): Unready | undefined {
   const service = world.get(services, id);
   if (service === undefined || isLeftToAlerts(world, serviceDown.name, id)) return undefined;
-  const outage = isDown(world, id) ? findAlertableOutage(world, service, now) : findUnheard(world, id);
-  if (outage === undefined) return undefined;
+  const downtime = findDowntime(world, service, now);
+  if (downtime === undefined) return undefined;
   const excuse = findExcuse(world, id, now);
   // Only a warning calls a service down, so that no note contradicts a healthy verdict.
-  const state = excuse === undefined ? describeDown(world, outage) : `is not ready ${excuse}: ${describeProgress(world, outage)}`;
-  return { ...outage, why: `service ${outage.name} ${state}`, isExcused: excuse !== undefined };
+  const state = excuse === undefined ? downtime.state : `is not ready ${excuse}`;
+  const why = `service ${fullNameOf(world, id)} ${state}: ${downtime.cause}`;
+  return { ...toOutage(world, id, { why, outlook: "failing" }), isExcused: excuse !== undefined };
 }
 
-/** Undefined for an outage that the alert leaves out too, such as one in maintenance. */
-function findAlertableOutage(world: World, { id, row }: Stored<ServiceRow>, now: number): Outage | undefined {
-  return serviceDown.check(row, id, world, now) === null ? undefined : decideServing(world, [id], new Map(), now).outages[0];
-}
-
-/** Instances count as ready until their node is declared lost, and their visitors may have failed for half a minute by then. */
-function findUnheard(world: World, id: string): Outage | undefined {
-  const why = isHeldBack(world, id) ? undefined : describeSilence(world, id);
-  return why === undefined ? undefined : toOutage(world, id, { why, outlook: "failing" });
+/** Undefined also for an outage that the alert leaves out, such as one in maintenance. */
+function findDowntime(world: World, { id, row }: Stored<ServiceRow>, now: number): Downtime | undefined {
+  const hasNoneReady = isDown(world, id);
+  if (isHeldBack(world, id) || (hasNoneReady && serviceDown.check(row, id, world, now) === null)) return undefined;
+  // Instances count as ready until their node is declared lost, and their visitors may have failed for half a minute by then.
+  const silence = describeSilence(world, id);
+  if (silence !== undefined) return { state: "may be down", cause: silence };
+  const [outage] = hasNoneReady ? decideServing(world, [id], new Map(), now).outages : [];
+  if (outage === undefined) return undefined;
+  const [instance] = listActive(world, id);
+  if (outage.outlook !== "starting" || instance === undefined) return { state: "is down", cause: outage.why };
+  // An instance also counts as starting while it finds no node, gets no disk or fails its checks. None of these is sure to end.
+  const awaitedDisk = explainAwaitedDisk(world, instance.row);
+  if (awaitedDisk !== undefined) return { state: "is down", cause: awaitedDisk };
+  const state = isUnready(instance.row) ? "is down" : "is down, and is starting by itself";
+  return { state, cause: quoteNode(world, instance.row) || outage.why };
 }
 
 /** A start that nobody has ordered, as after a node's return, ends an outage of which visitors still suffer. So it is no excuse. */
 function findExcuse(world: World, id: string, now: number): string | undefined {
   if (isPreview(world, id)) return "in its preview";
   return [...listNeeded(world, id)].some((each) => isInterrupted(world, each, now)) ? "during planned work" : undefined;
-}
-
-/** An instance also counts as starting while it finds no node, gets no disk or fails its checks. None of these is sure to end. */
-function describeDown(world: World, outage: Outage): string {
-  const progress = describeProgress(world, outage);
-  if (describeSilence(world, outage.id) !== undefined) return `may be down: ${progress}`;
-  const [instance] = listActive(world, outage.id);
-  if (outage.outlook !== "starting" || instance === undefined) return `is down: ${progress}`;
-  const isHindered = explainAwaitedDisk(world, instance.row) !== undefined || isUnready(instance.row);
-  return isHindered ? `is down: ${progress}` : `is down, and is starting by itself: ${progress}`;
-}
-
-function describeProgress(world: World, { id, outlook, why }: Outage): string {
-  const silence = describeSilence(world, id);
-  if (silence !== undefined) return silence;
-  const [instance] = listActive(world, id);
-  if (outlook !== "starting" || instance === undefined) return why;
-  return explainAwaitedDisk(world, instance.row) ?? (quoteNode(world, instance.row) || why);
 }
 
 function findFailing(world: World, id: string, traffic: RecentTraffic, reader: Identity): Outage | undefined {

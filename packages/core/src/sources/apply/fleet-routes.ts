@@ -123,7 +123,7 @@ export const declarationRoutes = routeGroup(
 );
 
 /** Adds what the owners' guard will refuse of `ApplyFleet`. */
-function withOwnerFaults(world: World, plan: FleetPlan): FleetPlan {
+function withOwnerFaults(world: World, { removalWarnings: _removalWarnings, ...plan }: FleetPlan): typeof Plan.Type {
   const owned = plan.changes.flatMap(({ kind, name, before, after }) => {
     const stored = world.get(ownerships, `${kinds[kind].noun}/${name}`);
     if (stored?.row.onDrift !== "refuse" || isSameJson(before, after)) return [];

@@ -2,7 +2,7 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { ApplyFleet } from "../../metal/fleet-file/commands.ts";
 import { allKinds, kinds, readFleetSpec } from "../../metal/fleet-file/kinds.ts";
-import { planFleet, warnOfRemovals, type FleetPlan } from "../../metal/fleet-file/plan.ts";
+import { planFleet, type FleetPlan } from "../../metal/fleet-file/plan.ts";
 import { fileKeyOf } from "../../metal/objects/keys.ts";
 import { fromFleetSpec, toFleetSpec } from "../object/kinds.ts";
 import { idOf, type DeclaredObject, type Named } from "../object/object.ts";
@@ -37,7 +37,7 @@ export function attemptFleet(
   attempt.draft.apply(decision.events);
   attempt.events.push(...decision.events);
   attempt.warnings.push(...plan.warnings);
-  for (const text of warnOfRemovals(plan.changes)) attempt.warningKinds.set(text, "removal");
+  for (const text of plan.removalWarnings) attempt.warningKinds.set(text, "removal");
   for (const { kind, name, before, after } of plan.changes) {
     attempt.changes.push({
       kind: kinds[kind].noun,
