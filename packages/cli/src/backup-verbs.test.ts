@@ -132,6 +132,26 @@ it.each([
 });
 
 it.each([
+  ["volume restore db.0.data --backup b359aec7 --yes", restoreVolume],
+  [`app restore shop --backup ${set.id} --yes`, restoreApplication],
+])("the plan of `%s` names the backup and its time", async (line, restore) => {
+  const member = new Member();
+  await restore(member.open(line));
+  expect(member.printed).toMatch(/this replaces the data of .* with backup \w+ of 1970-01-01/);
+});
+
+it.each([undefined, "always"] as const)(
+  "a restore advises on a changed setting only if something is down (%s)",
+  async (fails) => {
+    const member = new Member();
+    member.frontPageFails = fails;
+    member.job = { ...job, outcome: { secrets: [{ path: "shop/GREETING", state: "setting", at: 0 }] } };
+    await restoreApplication(member.open("app restore shop --yes --timeout 1s"));
+    expect(member.printed.includes("--only secret/shop/GREETING")).toBe(fails !== undefined);
+  },
+);
+
+it.each([
   ["volume restore db.0.data", restoreVolume, ["db.0.data"]],
   ["app restore shop", restoreApplication, disks],
 ])("`%s` tells the member of the dead node that its question has shown", async (line, restore, lost) => {

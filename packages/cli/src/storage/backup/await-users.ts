@@ -1,5 +1,6 @@
 /** A restore's job ends when the data is in place. The instances that it has stopped serve only some time later. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { awaitServing, failIfDown, readFailedPages, readOutages, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -7,18 +8,23 @@ import { nameFor } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { followJob, readCatalog, type Session } from "./api.ts";
+import { formatSettingAdvice } from "./secrets-text.ts";
 
 /** Call this before the restore, and its result afterwards. */
-export async function prepareWait(session: Session, volumes: readonly string[]): Promise<() => Promise<void>> {
+export async function prepareWait(
+  session: Session,
+  volumes: readonly string[],
+): Promise<(jobs: readonly JobShown[]) => Promise<void>> {
   const { api, call, shell } = session;
   if (call.switched("detach")) return () => Promise.resolve();
   const earlier = (await orNull(readEarlierOutages(api, volumes))) ?? [];
   const before = earlier.filter(({ needsVolume }) => needsVolume === false);
   const scope = { volumes };
   const failedPages = await readFailedPages(api, scope);
-  return async () => {
+  return async (jobs) => {
     const withinMs = call.duration("timeout") ?? servingMs;
     const ending = await awaitServing(api, shell, { scope, before, failedPages, withinMs, closingLine: "it serves again" });
+    if (ending.down.length > 0) shell.err(formatSettingAdvice(jobs));
     await awaitBackupAfterRestore(session, volumes);
     // Volumes may be restored one by one. An application that is down as it was before waits for the next of them.
     const lacksMore = ending.down.some(({ id, why }) => earlier.some((other) => other.id === id && other.why === why));

@@ -53,7 +53,8 @@ export async function replaceData(
   const { call, shell } = subject;
   if (listGivenFlags(call).includes("dry-run"))
     return printResult(call, shell, { volumes, plan }, `${plan}${question}\nnothing is changed`);
-  shell.err(plan);
+  // Only the question names the source and its time, and nobody is asked with --yes.
+  shell.err(call.switched("yes") ? `${plan}${question}\n` : plan);
   await confirmByName(shell, question, subject.confirmation, call.switched("yes"));
   const awaitUsers = await prepareWait(subject, volumes);
   await followRestore(subject, { followStart: awaitUsers, ...(await request()) }, undoNeeds);

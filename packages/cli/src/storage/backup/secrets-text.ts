@@ -7,11 +7,9 @@ import { momentText } from "../../base/terminal/moment.ts";
 
 type Restored = Pick<JobShown, "volume" | "volumeName" | "outcome">;
 
-/** Of the jobs that restore several volumes, only the last one sets the secret. */
+/** Of the jobs that restore several volumes, only the last one sets the secret. Settings are left to {@link formatSettingAdvice}. */
 export async function formatRestoredSecrets(api: Api, jobs: readonly Restored[]): Promise<string> {
-  const all = jobs.flatMap(({ volume, volumeName = volume, outcome: { secrets = [] } }) =>
-    secrets.map((secret) => ({ ...secret, restoredVolume: volumeName })),
-  );
+  const all = jobs.flatMap(({ outcome: { secrets = [] } }) => secrets.filter(({ state }) => state !== "setting"));
   const nameOf = await lookUpFullNames(
     api,
     "volume",
@@ -19,17 +17,26 @@ export async function formatRestoredSecrets(api: Api, jobs: readonly Restored[])
   );
   const restored = all.filter(({ state }) => state === "restored");
   const lastOfEach = new Map([...all, ...restored].map((secret) => [secret.path, secret]));
-  return Array.from(lastOfEach.values(), (secret) => formatSecret(secret, secret.restoredVolume, nameOf)).join("");
+  return Array.from(lastOfEach.values(), (secret) => formatSecret(secret, nameOf)).join("");
 }
 
-function formatSecret(secret: SecretOutcome, restoredVolume: string, nameOf: (volume: string) => string): string {
+/** For data that does not serve. Only its name has made a value a setting, so it may be a key after all. */
+export function formatSettingAdvice(jobs: readonly Restored[]): string {
+  const lines = new Map<string, string>();
+  for (const { volume, volumeName = volume, outcome } of jobs)
+    for (const secret of outcome.secrets ?? []) {
+      if (secret.state !== "setting") continue;
+      const { path, at } = secret;
+      const had = at === undefined ? "may have had" : "had";
+      const fact = `the setting ${path} stays, and ${had} another value at the time of the data in ${volumeName}`;
+      lines.set(path, `${fact}; if that data needs it: ${adviseOnSetting(path, at)}\n`);
+    }
+  return [...lines.values()].join("");
+}
+
+function formatSecret(secret: SecretOutcome, nameOf: (volume: string) => string): string {
   const { path } = secret;
   if (secret.state === "restored") return `the secret ${path} has the value of the restored data now\n`;
-  if (secret.state === "setting")
-    return (
-      `the setting ${path} stays, and had another value at the time of the data in ${restoredVolume}; ` +
-      `if that data needs it: ${adviseOnSetting(path, secret.at)}\n`
-    );
   if (secret.state === "shared")
     return (
       `warning: the restored data has another value of the secret ${path}, which stays because another application names it too; ` +

@@ -10,7 +10,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { followJob, readCatalog, requestJob, requireSuccess, type Session } from "../backup/api.ts";
 import { awaitPromotion } from "../volume/promote.ts";
-import { formatRestoredSecrets } from "../backup/secrets-text.ts";
+import { formatRestoredSecrets, formatSettingAdvice } from "../backup/secrets-text.ts";
 import { failsRequests, type Ending } from "../../base/placement/await-serving.ts";
 import { bringVolumesBack, type NotBack, type RecoveryClient } from "@aether/core/internal/storage/recovery/bring-back";
 
@@ -48,7 +48,7 @@ export async function reportRestored({ api, shell, isDrill }: Session, jobs: rea
     const subject = isDrill ? `the test copy of ${volumeName} is` : `${volumeName} is back`;
     shell.err(`${subject} as of ${momentText(outcome.replayedTo)} UTC, ${reason}\n`);
   }
-  if (!isDrill) shell.err(await formatRestoredSecrets(api, jobs));
+  if (!isDrill) shell.err((await formatRestoredSecrets(api, jobs)) + formatSettingAdvice(jobs));
 }
 
 /** A job that no node can take would wait for ever, and is cancelled. */

@@ -75,7 +75,8 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   const secret = world.get(secrets, path)?.row;
   // A secret that the cluster never had may be a file on the nodes. A setting that has never changed is only newer than the data.
   const mayDiffer = secret !== undefined && !(isSetting(path, secret) && secret.changes.length === 1);
-  const unknown: RestoredSecret | undefined = mayDiffer ? { outcome: { path, state: "unknown" }, events: [] } : undefined;
+  const state = isSetting(path, secret) ? "setting" : "unknown";
+  const unknown: RestoredSecret | undefined = mayDiffer ? { outcome: { path, state }, events: [] } : undefined;
   const replay = "replay" in job.task ? job.task.replay : undefined;
   // The end of the log has the password that the cluster has now. Only a cluster that was set up anew needs that of the backup.
   if (replay?.kind === "end" && secret?.sealed != null && continuesBackups(world, job.volume)) return undefined;

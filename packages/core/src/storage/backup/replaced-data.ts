@@ -11,7 +11,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
-import { showSecretsSetAt } from "../../workloads/secret/with-data.ts";
+import { showSetTimes } from "../../workloads/secret/with-data.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { Terms } from "../job/events.ts";
 import { keptSnapshotName, ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
@@ -71,10 +71,11 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
   const { node, driver } = volume.row;
   const staysThere = isShared(driver) || isResponding(world, node);
   const excluded = excludedFoldersOf(world, id);
-  const secretsSetAt = showSecretsSetAt(world, id);
+  const { secretsSetAt, settingsSetAt } = showSetTimes(world, id);
   const secrets = Object.keys(secretsSetAt);
   return {
     ...(secrets.length > 0 && { secrets, secretsSetAt }),
+    ...(Object.keys(settingsSetAt).length > 0 && { settingsSetAt }),
     ...(excluded.length > 0 && { excluded }),
     replaces: formatData(describeVolume(world, volume, "deleted"), { saysOnDisk: true }),
     ...(!staysThere && { staysOn: node }),

@@ -51,6 +51,8 @@ export const RestorePlan = Schema.Struct({
   secrets: Schema.optionalKey(Schema.Array(Text)),
   /** When each of them was last set. The volume's own data of a later time has the present value. */
   secretsSetAt: Schema.optionalKey(Schema.Record(Text, Count)),
+  /** When each setting that stays was last changed. Absent if none has changed. */
+  settingsSetAt: Schema.optionalKey(Schema.Record(Text, Count)),
 });
 export type RestorePlan = typeof RestorePlan.Type;
 

@@ -30,9 +30,16 @@ export function rewindSecrets(world: World, volume: string, together: readonly s
   });
 }
 
-/** When each secret that goes back with the volume's data was last set or removed. Data from before that time may have another value. */
-export function showSecretsSetAt(world: World, volume: string): Readonly<Record<string, number>> {
-  const rows = listHeldSecrets(world, volume).flatMap((path) => world.get(secrets, path) ?? []);
-  const following = rows.filter(({ id, row }) => !isSetting(id, row));
-  return Object.fromEntries(following.map(({ id, row }) => [id, row.changes[0].at]));
+/**
+ * When each secret that the volume holds was last set or removed. Data from before that time may have another value. The secrets go back
+ * with the data, and the settings stay. A setting that has never changed is left out, because it can only be newer than the data.
+ */
+export function showSetTimes(world: World, volume: string) {
+  const secretsSetAt: Record<string, number> = {};
+  const settingsSetAt: Record<string, number> = {};
+  for (const { id, row } of listHeldSecrets(world, volume).flatMap((path) => world.get(secrets, path) ?? [])) {
+    if (!isSetting(id, row)) secretsSetAt[id] = row.changes[0].at;
+    else if (row.changes.length > 1) settingsSetAt[id] = row.changes[0].at;
+  }
+  return { secretsSetAt, settingsSetAt };
 }

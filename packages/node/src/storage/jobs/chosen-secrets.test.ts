@@ -252,9 +252,14 @@ it("a restore of data takes a project's key back, and leaves its settings as the
   const at = catalogOf(shop.world, id).backups[0]?.at ?? Number.NaN;
   change("second");
   await shop.pass(60_000);
+  const formatPlan = (dataAt: number): string => formatPlannedSecrets([planRestore(shop.world, id)], dataAt);
+  expect(formatPlan(at)).toMatch(/\nsettings that were changed later stay as they are: shop\/ALLOW_SIGNUP\n$/);
+  expect(formatPlan(shop.clock.now())).toBe("");
 
   const job = await shop.replaceData(restore, backup);
 
   expect(paths.map((path) => shop.read(path))).toEqual(["second", "first"]);
   expect(shop.world.get(volumeJobs, job)?.row.outcome.secrets).toContainEqual({ path: paths[0], state: "setting", at });
+  const ofUnknownTime = await shop.replaceData({ ...restore, backup: "0badc0de" });
+  expect(shop.world.get(volumeJobs, ofUnknownTime)?.row.outcome.secrets).toContainEqual({ path: paths[0], state: "setting" });
 });

@@ -87,6 +87,13 @@ export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[]
       ? `the secret ${path} goes with the data; if its value changes, its users restart\n`
       : `the secret ${path} was set later, and goes back to its value of that time; its users restart\n`;
   const paths = listPlannedSecrets(plans, dataAt);
-  if (paths.length <= secretLinesMax) return paths.map(formatLine).join("");
-  return `these secrets go with the data, and the users of one that changes restart: ${paths.join(", ")}\n`;
+  const settings = formatKeptSettings(plans, dataAt);
+  if (paths.length <= secretLinesMax) return paths.map(formatLine).join("") + settings;
+  return `these secrets go with the data, and the users of one that changes restart: ${paths.join(", ")}\n${settings}`;
+}
+
+function formatKeptSettings(plans: readonly (RestorePlan | undefined)[], dataAt = Infinity): string {
+  const times = plans.flatMap((plan) => Object.entries(plan?.settingsSetAt ?? {}));
+  const paths = new Set(times.filter(([, at]) => at >= dataAt).map(([path]) => path));
+  return paths.size === 0 ? "" : `settings that were changed later stay as they are: ${[...paths].join(", ")}\n`;
 }
