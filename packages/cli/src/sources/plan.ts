@@ -24,7 +24,7 @@ import { checkRoutePasswords, followRoutes, warnOfUnconfirmedProtection } from "
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
-import { followStart } from "../workloads/workload/follow.ts";
+import { followStarts } from "../workloads/workload/follow-many.ts";
 import { warn, warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
@@ -223,7 +223,8 @@ export async function followChanges(
   const applications = declared.flatMap(({ kind, name }) => (kind === "application" ? name : []));
   if (applications.length > 0)
     await followRoutes({ connection, call, shell }, ({ application }) => applications.includes(application));
-  for (const { kind, name } of declared) if (kind === "workload") await followStart(connection, name, written, call, quiet);
+  const workloads = declared.flatMap(({ kind, name }) => (kind === "workload" ? name : []));
+  await followStarts(connection, workloads, written, call, quiet);
   const ids = changes.flatMap(({ deployments = [] }) => deployments);
   try {
     if (ids.length > 0) await followToConclusion({ connection, call, shell: quiet }, ids, "rest");

@@ -40,9 +40,12 @@ export async function conclude(
   if (call.output !== "json") shell.out(`${(await readyLines(connection, workload)).join("\n")}\n`);
 }
 
+export const scheduledLine = (name: string, nextRunAt: number): string =>
+  `${name} is scheduled; its next run is at ${momentText(nextRunAt)} UTC`;
+
 async function readyLines(connection: Connection, workload: WorkloadShown): Promise<readonly string[]> {
   const { name, fullName = name, state, ready, desired, address, nextRunAt, instances } = workload;
-  if (nextRunAt !== null) return [`${name} is scheduled; its next run is at ${momentText(nextRunAt)} UTC`];
+  if (nextRunAt !== null) return [scheduledLine(name, nextRunAt)];
   if (state !== "succeeded") return [`${name} is running: ${ready} of ${desired} ready`, ...(address === null ? [] : [address])];
   const [first, second] = instances;
   const log = first === undefined || second !== undefined ? [] : await logTail(connection, first);

@@ -17,7 +17,7 @@ import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { outcomeText, readAuction } from "./auction.ts";
 import { conclude, isListening } from "./conclusion.ts";
 import { watchPowerCuts } from "./machine-change.ts";
-import { isCurrent, evaluateOutcome } from "./outcome.ts";
+import { isCurrent, evaluateOutcome, type Outcome } from "./outcome.ts";
 import { watchDeletion } from "../../base/placement/volumes.ts";
 import { nameFor } from "../../base/terminal/command.ts";
 
@@ -27,13 +27,14 @@ const listenMs = 10_000;
 /** At most this many placements get progress lines of their own. */
 const toldMax = 10;
 
-/** Prints the result, or throws a Failure that says why it does not run. */
+/** Prints the result, or throws a Failure that says why it does not run. `runningAt`: when it was seen running, by `performance.now()`. */
 export async function followStart(
   connection: Connection,
   name: string,
   written: Written,
   call: Invocation,
   shell: Shell,
+  runningAt?: number,
 ): Promise<void> {
   const { api } = connection;
   const first = await readWorkload(api, name);
@@ -43,13 +44,15 @@ export async function followStart(
   const isTimed = call.duration("timeout") !== undefined;
   const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore, isTimed };
   const describeChanges = narrator(api, written.index);
-  let seen = "";
-  let since = 0;
+  // If no instance has ever restarted, it has run since then.
+  let seen = runningAt === undefined ? "" : signatureOf("ready", 0);
+  let since = runningAt ?? 0;
   let mostReady = 0;
   const last = await watch({ api, name, call, shell }, "ready", async (workload, tell) => {
     for (const line of await describeChanges(workload)) tell(line);
     const outcome = evaluateOutcome(workload, start);
-    const signature = `${outcome.is} ${workload.instances.reduce((sum, { restarts }) => sum + restarts, 0)}`;
+    const restartCount = workload.instances.reduce((sum, { restarts }) => sum + restarts, 0);
+    const signature = signatureOf(outcome.is, restartCount);
     // An outcome counts once it has lasted its `holdMs`. The timer starts over when the outcome changes or an instance restarts.
     if (signature !== seen) {
       seen = signature;
@@ -85,6 +88,8 @@ export async function followStart(
   });
   await conclude(connection, last, evaluateOutcome(last, start), call, shell);
 }
+
+const signatureOf = (outcome: Outcome["is"], restartCount: number): string => `${outcome} ${restartCount}`;
 
 /** Waits until the workload has stopped or is purged. Instances on lost nodes are noted, but not waited for. */
 export async function followStop(watched: Watched, goal: "stopped" | "purged" = "stopped"): Promise<void> {

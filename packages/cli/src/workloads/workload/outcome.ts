@@ -13,7 +13,7 @@ export type Outcome = { readonly holdMs: number } & (
 /** From this many restarts on, an instance counts as crash-looping. */
 const restartsMax = 2;
 /** Without a health check, a program that crashes at its start is `running` for a moment. */
-const provenMs = 1_000;
+export const provenMs = 1_000;
 const nextAuctionMs = 17_000;
 /** Reasons to wait that pass by themselves: agents that are busy, or still connecting. */
 const passing = new Set(["late", "contact", "not-asked", "preemption"]);
