@@ -29,6 +29,7 @@ export const featureTable = {
   requiredVolumes: { level: 9, agents: true, title: "checks of an image's volumes before a container is replaced" },
   ownRepositories: { level: 9, agents: true, title: "a backup repository and key for each application" },
   upkeepRounds: { level: 9, agents: true, title: "checks and prunes that the volumes of a repository share" },
+  snapshotsBesideChecks: { level: 9, agents: true, title: "snapshots during a check of the backups" },
   capturesInPasses: { level: 9, agents: true, title: "backups of folders that pause only for the last changes" },
   requiredUndo: { level: 9, agents: true, title: "restores that require their undo" },
   backupsInBucket: { level: 9, title: "the cluster's backups in the bucket of `[volume_backup]`" },

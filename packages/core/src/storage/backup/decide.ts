@@ -108,7 +108,7 @@ function findJobsInTheWay(world: World, volume: string, newTask: JobTask): reado
     const isQueued = job.node === null;
     if (isQueued || replacesData(job.task) || job.cancelling) return false;
     if (!isResponding(world, job.node)) return true;
-    if (runsBeside(newTask, job)) return false;
+    if (runsBeside(world, newTask, job)) return false;
     const isScheduledBackup = job.task.kind === "backup" && job.dueAt !== null;
     if (isLost && (isScheduledBackup || "upkeep" in job.task)) return true;
     // The restore of a machine begins by reading its definition. A read that names a disk is for the guest's files.

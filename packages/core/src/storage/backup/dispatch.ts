@@ -20,7 +20,7 @@ import { workloadOfVolume, isApplicationVolume, leadOf } from "../../workloads/p
 import { migratedEntries } from "../claim/volume-claims.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { drillTemplateOf } from "../job/drill-template.ts";
-import { faultCharsMax } from "../job/limits.ts";
+import { faultCharsMax, isSnapshotTask } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import {
   copyTargetsOf,
@@ -172,14 +172,21 @@ function firstInLine(world: World, instance: string, task: JobTask): VolumeJob |
     if (isUpkeep(row)) return 3;
     return replacesData(row.task) || row.task.kind === "list" || row.task.kind === "read" ? 1 : 2;
   };
-  const open = world.by(volumeJobs, "instance", instance).filter(({ row }) => !runsBeside(task, row));
+  const open = world.by(volumeJobs, "instance", instance).filter(({ row }) => !runsBeside(world, task, row));
   return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
 }
 
-/** Whether the task only reads the repository, and the running job changes nothing there, or is a base backup that nobody expects. */
-export function runsBeside(task: JobTask, running: VolumeJobRow): boolean {
+/**
+ * Whether the task need not wait for the running job:
+ * - It takes or removes a snapshot, and the job is a check or an upkeep. Those may take hours, but use only the repository.
+ * - It only reads the repository, and the job changes nothing there, or is a base backup that nobody expects.
+ */
+export function runsBeside(world: World, task: JobTask, running: VolumeJobRow): boolean {
+  if (running.node === null) return false;
+  // An earlier agent would hold the snapshot back, while the others of its set wait with their hooks' locks held.
+  if (isSnapshotTask(task)) return running.task.kind === "verify" && agentSupports(world, running.node, "snapshotsBesideChecks");
   const isCheck = ["drill", "verify"].includes(running.task.kind) && !("upkeep" in running.task);
-  return (isCheck || "forLog" in running.task) && running.node !== null && ["list", "read"].includes(task.kind);
+  return (isCheck || "forLog" in running.task) && ["list", "read"].includes(task.kind);
 }
 
 /** Why the job may not put its data on the node, or null. */

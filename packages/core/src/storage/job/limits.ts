@@ -68,3 +68,6 @@ export const busyFileRemedy =
 
 /** The cluster of `aether backup drill` moves all workloads into this pool, which has no node. */
 export const drillPool = "no-node-of-a-drill";
+
+/** Whether it takes or removes a snapshot, for which it needs no repository. */
+export const isSnapshotTask = ({ kind }: { readonly kind: string }): boolean => kind === "snapshot" || kind === "remove-snapshot";

@@ -100,6 +100,18 @@ it("the plan of an undo names only a secret that was set since the data was repl
 it("a job that waits for the check after a backup says so in plain words", async () => {
   const m = await running();
   await backUp(m, () => made);
-  const job = await ask(m, { kind: "snapshot" });
+  const job = await ask(m, { kind: "backup" });
   expect(shown(m, job).waiting).toBe("an automatic check of the backups of the volume db.0.data comes first");
+});
+
+it.for([
+  [9, "running"],
+  [8, "queued"],
+] as const)("during that check, a snapshot on an agent of level %s is %s", async ([level, state]) => {
+  const m = await running();
+  await backUp(m, () => made);
+  const [upkeep] = showCatalog(m.world, id).jobs;
+  m.reportAgent(upkeep!.node!, { level });
+  const job = await ask(m, { kind: "snapshot" });
+  expect([shown(m, upkeep!.id).state, shown(m, job).state]).toEqual(["running", state]);
 });

@@ -1,6 +1,7 @@
 /** The jobs on volumes that this node's view orders. An agent loads this when it has one, or a record of one. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { isSnapshotTask } from "@aether/core/internal/storage/job/limits";
 import type { JobReport } from "@aether/core/internal/storage/job/shapes";
 import { type JobOrder, jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
@@ -23,7 +24,7 @@ export class VolumeJobs {
   /** The records that an earlier agent has left, until their jobs begin again. */
   readonly #records: Map<string, JobRecord>;
   readonly #runners = new Map<string, { readonly runner: JobRunner; readonly done: Promise<void>; isOver: boolean }>();
-  /** The last job of each volume. The next one waits for it: a job that the leader has given up may still be ending. */
+  /** The last job of each line. The next one waits for it: a job that the leader has given up may still be ending. */
   readonly #last = new Map<string, Promise<void>>();
   #isClosed = false;
 
@@ -94,14 +95,24 @@ export class VolumeJobs {
 
   #begin(id: string, order: JobOrder): void {
     const runner = new JobRunner(this.#ports, id, order, this.#records.get(id) ?? null);
-    // A job that only reads the repository touches no volume, so it may run beside a drill.
-    const isReading = readsOnlyRepository(order);
-    const volumes = isReading ? [] : [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
-    const done: Promise<void> = Promise.all(volumes.flatMap((volume) => this.#last.get(volume) ?? []))
+    const lines = listLines(order);
+    const done: Promise<void> = Promise.all(lines.flatMap((line) => this.#last.get(line) ?? []))
       .then(() => runner.run(this.#slots.of(order.policy.repository?.location)))
-      .finally(() => volumes.forEach((volume) => this.#last.get(volume) === done && this.#last.delete(volume)));
+      .finally(() => lines.forEach((line) => this.#last.get(line) === done && this.#last.delete(line)));
     this.#records.delete(id);
-    for (const volume of volumes) this.#last.set(volume, done);
+    for (const line of lines) this.#last.set(line, done);
     this.#runners.set(id, { runner, done, isOver: false });
   }
+}
+
+/**
+ * The lines in which the job waits: each volume has one for its data, and one for its backups. So a snapshot runs beside a check, and a job
+ * that only reads the repository beside any other.
+ */
+function listLines(order: JobOrder): readonly string[] {
+  if (readsOnlyRepository(order)) return [];
+  const volumes = [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
+  const ofData = order.task.kind === "verify" ? [] : volumes.map((volume) => `data of ${volume}`);
+  const ofBackups = isSnapshotTask(order.task) ? [] : volumes.map((volume) => `backups of ${volume}`);
+  return [...ofData, ...ofBackups];
 }

@@ -54,7 +54,8 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const from = vm === undefined ? volume : allDisksOf(vm.instance);
   // A list gives up within a minute if the store does not answer, and a check only after ten.
   job.reportProgress({ step: "reading the repository" });
-  let { all } = await job.repositories.list();
+  const before = await job.repositories.list();
+  let { all } = before;
 
   job.reportProgress({ step: `verifying, with ${percent}% of the data` });
   for (const name of names) if (!round?.checked.includes(name)) await runIn(job, name, ["check", ...readingOptions(percent)]);
@@ -62,11 +63,12 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   job.outcome.verifiedPercent = percent;
 
   const removes = isUpkeep && Object.keys(policy.keep).length > 0;
-  if (isUpkeep) await forgetLoneParts(job);
+  if (isUpkeep) await forgetLoneParts(job, before.snapshots);
   if (removes) {
     await applyRetention(job, all, hostOf(vm?.instance ?? volume, tenant), from, neededBases);
-    await forgetLoneParts(job);
-    all = await forgetSpent(job, (await job.repositories.list()).all, from, neededBases);
+    const after = await job.repositories.list();
+    await forgetLoneParts(job, after.snapshots);
+    all = await forgetSpent(job, after.all, from, neededBases);
   }
   // The catalog loses the forgotten backups also if a prune fails.
   await reportBackups(job, all, from);
@@ -158,14 +160,18 @@ async function forgetSpent(
   return all.filter(({ id }) => !spent.some((each) => each.id === id));
 }
 
-/** restic's rules would count the first part that a failed job has left, and they remove only the first part of a backup. */
-async function forgetLoneParts(job: Job): Promise<void> {
+/**
+ * restic's rules would count the first part that a failed job has left, and they remove only the first part of a backup. `known` may lack the
+ * newest snapshots of other volumes, so it only tells whether to look.
+ */
+async function forgetLoneParts(job: Job, known: readonly Stored[]): Promise<void> {
   const { volume, vm, tenant, cluster } = job.order;
-  if (vm !== undefined) return;
+  const isOwn = ({ tags }: Stored): boolean => tags.get("cluster") === cluster;
+  const listLone = (snapshots: readonly Stored[]) => listLoneParts(snapshots.filter(isOwn), hostOf(volume, tenant));
+  if (vm !== undefined || listLone(known).length === 0) return;
   const restic = await job.restic();
   const snapshots = await restic.listSnapshots();
-  const own = snapshots.filter(({ tags }) => tags.get("cluster") === cluster);
-  const lone = listLoneParts(own, hostOf(volume, tenant));
+  const lone = listLone(snapshots);
   if (lone.length === 0) return;
   // restic passes over a snapshot that it cannot read. Its other part then looks lone, and to forget that would lose a whole backup.
   const read = new Set(snapshots.map(({ id }) => id));

@@ -172,6 +172,25 @@ describe.skipIf(pathOf("restic") === undefined)("a store", () => {
     const verbs = fs.readFileSync(join(node.folder, "verbs"), "utf8").match(/check|forget|prune/g);
     expect(verbs).toEqual(["check", "forget", "forget", "prune"]);
   });
+
+  it("is listed only before and after the rules of an upkeep, since each start of restic derives the key anew", async () => {
+    const node = new Node();
+    makeQuickRepository(node.local, secret);
+    await node.run(backup, node.local);
+    node.beforeRestic(`echo $1 >>${node.folder}/verbs`);
+    await node.run({ kind: "verify", upkeep: true }, node.local, { policy: { ...defaultBackupPolicy, keep: { last: 1 } } });
+    expect(fs.readFileSync(join(node.folder, "verbs"), "utf8")).toBe("snapshots\ncheck\nforget\nsnapshots\nprune\n");
+  });
+
+  it("holds up no snapshot of a volume while it is checked", async () => {
+    const node = new Node();
+    makeQuickRepository(node.local, secret);
+    node.beforeRestic('[ "$1" != check ] || exec sleep 600');
+    const upkeep = await node.begin({ kind: "verify", upkeep: true }, node.local);
+    expect(await node.run({ kind: "snapshot", name: "now" }, node.local)).toMatchObject({ snapshots: ["now"] });
+    expect(await node.run({ kind: "remove-snapshot", name: "now" }, node.local)).toEqual({ snapshots: [] });
+    await expect.poll(upkeep.step, { timeout: 50_000 }).toContain("verifying");
+  });
 });
 
 describe.skipIf(pathOf("restic") === undefined)(

@@ -17,6 +17,7 @@ import {
 } from "@aether/core/internal/storage/job/repository-names";
 import type { Stored } from "../restic-output.ts";
 import { isWrongPassword, lacksRepository, Restic, type ResticSetting } from "../restic.ts";
+import { joinBackups } from "../two-parts.ts";
 import { openFiles, type ListedFile } from "./files.ts";
 import { nodePasswordOf } from "./key-file.ts";
 
@@ -28,6 +29,15 @@ export interface RepositoryPorts extends Omit<ResticSetting, "repository" | "pas
 
 /** What a job's order says of them. The copy of a database's log has no job. */
 type Terms = Pick<JobOrder, "storage"> & { readonly policy: Pick<JobOrder["policy"], "repository"> };
+
+interface Listing {
+  /** The backups of all repositories as one series, oldest first. */
+  readonly all: readonly Stored[];
+  /** The names of those that exist, the order's own first. */
+  readonly found: readonly string[];
+  /** restic's snapshots in the one that the job works in. A backup may have two. */
+  readonly snapshots: readonly Stored[];
+}
 
 export class Repositories {
   readonly #order: Terms;
@@ -118,8 +128,8 @@ export class Repositories {
       .toSorted((a, b) => parseRepositoryName(b).generation - parseRepositoryName(a).generation);
   }
 
-  /** The backups of all of them as one series, oldest first, and the names of those that exist, the order's own first. */
-  async list(): Promise<{ readonly all: readonly Stored[]; readonly found: readonly string[] }> {
+  async list(): Promise<Listing> {
+    let snapshots: readonly Stored[] = [];
     const all: Stored[] = [];
     const found: string[] = [];
     const searched = this.#all.find(({ withAllGenerations }) => withAllGenerations === true);
@@ -131,9 +141,10 @@ export class Repositories {
       const stored = isMissing ? null : await this.#listOrNull(name);
       if (stored === null) continue;
       found.push(name);
-      all.push(...stored.map((each) => (name === sharedRepository ? each : { ...each, repository: name })));
+      if (name === this.#current) snapshots = stored;
+      all.push(...joinBackups(stored).map((each) => (name === sharedRepository ? each : { ...each, repository: name })));
     }
-    return { all: all.toSorted((a, b) => a.at - b.at), found };
+    return { all: all.toSorted((a, b) => a.at - b.at), found, snapshots };
   }
 
   /** For a job that needs a backup. */
@@ -144,7 +155,7 @@ export class Repositories {
   }
 
   async #listOrNull(name: string): Promise<readonly Stored[] | null> {
-    return (await this.open(undefined, name)).list().catch((error: unknown) => {
+    return (await this.open(undefined, name)).listSnapshots().catch((error: unknown) => {
       if (lacksRepository(error)) return null;
       throw error;
     });
