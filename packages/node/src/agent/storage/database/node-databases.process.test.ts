@@ -1,4 +1,4 @@
-/** One node's databases with a real PostgreSQL and a real repository, under the views that the test gives. */
+/** One node's databases with a real server and a real repository, under the views that the test gives. */
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
@@ -14,9 +14,11 @@ import type { Task } from "../../workloads/runtime/runtime.ts";
 import { explainSilentStore, JobFault } from "../backup/job-fault.ts";
 import { makeQuickRepository } from "../backup/testing/quick-repository.ts";
 import { pathOf } from "../backup/testing/servers.ts";
-import type { LogMark } from "./engine.ts";
+import type { LogMark, Server } from "./engine.ts";
 import { LogStore } from "./log/store.ts";
 import { logPlaceOf } from "./log-folders.ts";
+import { mariadb } from "./mariadb/engine.ts";
+import { hasMariadb, TestMariadb } from "./mariadb/testing/mariadb.ts";
 import { NodeDatabases } from "./node-databases.ts";
 import type { DatabasePorts } from "./ports.ts";
 import { postgresql } from "./postgresql/engine.ts";
@@ -40,6 +42,8 @@ class Node {
     windowMs: 3_600_000,
   };
   postgres = new TestPostgres();
+  /** It runs in place of `postgres`. */
+  mariadb: TestMariadb | undefined;
   databases = this.#open();
   hasMembers = true;
   isTaskRunning = true;
@@ -51,8 +55,9 @@ class Node {
   #isHeld = false;
 
   /** Its database has a row, and no base backup. */
-  static async start(): Promise<Node> {
+  static async start(source?: TestMariadb): Promise<Node> {
     const node = new Node();
+    node.mariadb = source;
     const beat = setInterval(() => void (node.#isHeld || node.databases.check()), 50);
     onTestFinished(async () => {
       clearInterval(beat);
@@ -61,11 +66,12 @@ class Node {
       for (const folder of [node.secretsFolder, node.folder]) fs.rmSync(folder, { recursive: true, force: true });
     });
     makeQuickRepository(node.repository, "password");
-    await node.postgres.start();
+    await (source ?? node.postgres).start();
     node.obey(undefined);
-    await expect.poll(() => node.databases.report.foundDatabases, soon).toMatchObject([{ volume, engine: "postgresql" }]);
+    const { database } = node.#server;
+    await expect.poll(() => node.databases.report.foundDatabases, soon).toMatchObject([{ volume, engine: database.engine }]);
     node.obey({
-      database: node.postgres.server.database,
+      database,
       terms: node.terms,
       bases: [],
       progress: { spans: [], needsBase: false },
@@ -85,7 +91,7 @@ class Node {
 
   get task(): Task {
     const { template } = specOf({}, { volumes: [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" }] });
-    const volumes = { data: { type: "folder", path: this.postgres.folder } };
+    const volumes = { data: { type: "folder", path: (this.mariadb ?? this.postgres).folder } };
     return { id: `task-${this.#taskNumber}`, workload: "db", slot: "0", template, volumes, ports: {} } as unknown as Task;
   }
 
@@ -140,6 +146,10 @@ class Node {
     return this.pieces.length + this.#programs === before;
   }
 
+  get #server(): Server {
+    return (this.mariadb ?? this.postgres).server;
+  }
+
   #open(): NodeDatabases {
     return new NodeDatabases({
       node: "a1",
@@ -151,7 +161,7 @@ class Node {
       launcher: { runs: () => this.isTaskRunning },
       exec: (_task, { command }) => {
         this.#programs++;
-        return this.postgres.server.exec(command);
+        return this.#server.exec(command);
       },
       openBeside: () => Promise.reject(new Error("this test has no release")),
       environmentOf: async () => ({}),
@@ -315,6 +325,34 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     expect(node.receipt?.obstacle).toContain("no superuser can log in");
     await expect.poll(() => node.isIdleFor(4 * watchTimes.roundMs), soon).toBe(true);
   });
+
+  it.skipIf(!hasMariadb("10"))(
+    "of MariaDB is copied and bounded while it refuses the login, unless that log is off",
+    async () => {
+      const source = new TestMariadb({ major: "10" });
+      onTestFinished(() => source.close());
+      await source.install();
+      const node = await Node.start(source);
+      await node.noteBaseBackup();
+      await node.whileNoRoundRuns(async () => void (await source.sql("ALTER USER mysql@localhost ACCOUNT LOCK")));
+      await expect.poll(() => node.receipt?.obstacle, soon).toContain("no known login");
+      const boundLog = vi.spyOn(mariadb, "boundLog");
+      onTestFinished(() => boundLog.mockRestore());
+      const writtenAt = Date.now();
+      await source.sql("CREATE DATABASE shop; FLUSH BINARY LOGS; CREATE TABLE shop.orders (id INT);");
+      await expect.poll(() => node.receipt?.spans[0]?.until, soon).toBeGreaterThan(writtenAt);
+      await expect.poll(() => boundLog, soon).toHaveBeenCalled();
+
+      await node.whileNoRoundRuns(async () => {
+        await source.stop();
+        await source.start({ withLog: false });
+        await source.sql("INSERT INTO shop.orders VALUES (1)");
+      });
+      const unloggedAt = Date.now();
+      await node.databases.flush(volume, "restore", never);
+      expect(node.pieces.filter((path) => Number.parseInt(basename(path)) >= unloggedAt)).toEqual([]);
+    },
+  );
 
   it("is copied up to a damaged record, and says so", async () => {
     const node = await Node.start();

@@ -170,11 +170,11 @@ export class DatabaseWatch {
       await this.#copyFiles(copy, purpose).catch(() => undefined);
       throw error;
     });
-    if (found.isLockedOut) return this.#copyFiles(copy, purpose);
-    this.#downSince = undefined;
-    const { boundLog } = found.engine;
+    if (!found.isLockedOut) this.#downSince = undefined;
+    const { boundLog, markLog } = found.engine;
+    if (copy !== undefined && markLog !== undefined) this.#marking ??= markEachSecond(() => this.#markLog(), signal);
     try {
-      await this.#copyLog(found, copy, purpose, signal);
+      await (found.isLockedOut ? this.#copyFiles(copy, purpose) : this.#copyLog(found, copy, purpose, signal));
     } finally {
       if (boundLog)
         await useServer(this.#ports, found, signal, async (server) => boundLog(server, await this.#chooseBound(found)));
@@ -187,7 +187,6 @@ export class DatabaseWatch {
     if (this.#keeping === "off") this.#keeping = "resumed";
     // An obstacle may pass, so the server goes on keeping its log, within its bound.
     if (obstacle !== null) return copy.open();
-    if (engine.markLog !== undefined) this.#marking ??= markEachSecond(() => this.#markLog(), signal);
     const chooseBound = () => this.#chooseBound(found);
     const isAwaited = (copy.head?.at ?? Infinity) < (this.#order?.flushUntil ?? 0);
     const reason = purpose ?? (isAwaited ? "restore" : null);

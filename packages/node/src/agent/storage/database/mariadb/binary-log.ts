@@ -7,10 +7,11 @@ import { readdir } from "node:fs/promises";
 import { basename } from "node:path";
 import type { LogChanges, LogMark, LogRange, LogRest, Server } from "../engine.ts";
 import { readBytes, readText, withFile } from "../folder-files.ts";
+import { inspectFile } from "./damage.ts";
 import { baseOf, followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
 import { inUseAt, isInUse, ownLogName } from "./own-log.ts";
 import { readOutput, restartCommand, runSql } from "./programs.ts";
-import { beginsRun, firstEventAt, scanFile, type Scan, type Transaction } from "./transactions.ts";
+import { beginsRun, firstEventAt, type Transaction } from "./transactions.ts";
 
 interface LogEnd extends LogPosition {
   /** A power cut leaves the log and the tables with the same transactions. The cursor has this too, for when no server can tell. */
@@ -62,7 +63,7 @@ export async function readLog(server: Server, cursor: string | null, retainedByt
   const folder = server.folder.onNode;
   const joined = cursor === null ? null : await findStart(folder, cursor, files, status.isDurable);
   // The tables have rows that no replay gets from a damaged file, so only a new base backup helps.
-  const start = joined === null || (await hasCrashDamage(folder, files, joined)) ? null : joined;
+  const start = joined === null || (await hasHiddenDamage(folder, files, joined)) ? null : joined;
   const ranges = listRanges(folder, files, start ?? status);
   return { link: { kind: start === null ? "begins" : "continues" }, ranges, cursor: await formatCursor(folder, status), at };
 }
@@ -75,8 +76,7 @@ export async function readLogFiles(folder: string, cursor: string): Promise<LogR
   const at = Date.now();
   const [stored = "", , durability] = cursor.split(" ");
   const isDurable = durability === "durable";
-  // The server adds a file to its index once that has its first events.
-  const newest = basename(((await readText(folder, `${baseOf(stored)}.index`)) ?? "").trimEnd());
+  const newest = await readNewestName(folder, `${baseOf(stored)}.index`);
   const files = filesFrom(await measureFiles(folder, listSiblings(await readdir(folder), stored)), stored);
   const start = await findStart(folder, cursor, files.slice(0, 1), isDurable);
   if (start === null) return null;
@@ -106,38 +106,31 @@ async function findLastCommit(
   // A start on a full disk may leave a last file without an event.
   const written = files.filter(({ bytes }, count) => count < files.length - 1 || bytes > firstEventAt);
   for (const [count, { name }] of written.entries()) {
-    const scan = await withFile(folder, name, async (file) => {
-      const found = await scanFile(file, count === 0 ? start.offset : firstEventAt, take);
-      // A power cut must not take from the server what the repository has, or the two would no longer join.
-      await file.datasync();
-      return found;
-    });
-    if (scan?.last != null) end = { file: name, offset: scan.last.end };
     const next = written[count + 1]?.name;
-    if (scan === undefined || !(await endsWell(folder, scan.ending, next))) return { end, committedAt, damagedAt: name };
+    const { last, isWhole } = await inspectFile(
+      folder,
+      { file: name, offset: count === 0 ? start.offset : firstEventAt },
+      next,
+      take,
+    );
+    // A power cut must not take from the server what the repository has, or the two would no longer join.
+    await withFile(folder, name, (file) => file.datasync());
+    if (last !== null) end = { file: name, offset: last.end };
+    if (!isWhole) return { end, committedAt, damagedAt: name };
     const isNextLost = next === undefined ? numberOf(newest) > numberOf(name) : !followWithoutGap([name, next], name);
     if (isNextLost) return { end, committedAt, damagedAt: `the file after ${name}` };
   }
   return { end, committedAt };
 }
 
-/** Whether a server may have left a file with this ending. */
-async function endsWell(folder: string, ending: Scan["ending"], next: string | undefined): Promise<boolean> {
-  if (ending === "closed") return true;
-  if (ending === "damaged") return false;
-  // Torn bytes may have been commits, and no server has recovered from them.
-  if (next === undefined) return ending === "open";
-  // Only a crash leaves a file without its last event.
-  return (await withFile(folder, next, beginsRun)) === true;
-}
-
-/** Of the files that a crash has left behind, the only ones in which a replay accepts an abrupt end. */
-async function hasCrashDamage(folder: string, files: readonly LogFile[], start: LogPosition): Promise<boolean> {
-  for (const { name } of filesFrom(files, start.file).slice(0, -1)) {
-    if (!(await isInUse(folder, name))) continue;
-    const from = name === start.file ? start.offset : firstEventAt;
-    const scan = await withFile(folder, name, (file) => scanFile(file, from, () => true));
-    if (scan?.ending === "damaged") return true;
+/** Of the last file of each run of the server, the only ones in which a replay accepts an abrupt end. */
+async function hasHiddenDamage(folder: string, files: readonly LogFile[], start: LogPosition): Promise<boolean> {
+  const names = filesFrom(files, start.file).map(({ name }) => name);
+  for (const [count, file] of names.entries()) {
+    const next = names[count + 1];
+    if (next === undefined || (await withFile(folder, next, beginsRun)) !== true) continue;
+    const { isWhole } = await inspectFile(folder, count === 0 ? start : { file, offset: firstEventAt }, next, () => true);
+    if (!isWhole) return true;
   }
   return false;
 }
@@ -174,7 +167,7 @@ export async function stopKeepingLog(server: Server): Promise<void> {
 async function readStatus(server: Server): Promise<LogStatus | { readonly obstacle: string }> {
   const [[isInDataFolder, isEncrypted, isDurable, expirySeconds, bound] = [], status] = await runSql(server, statusSql);
   if (status === undefined) {
-    await noteLogOff(server);
+    await noteLogOff(server, { removesFiles: true });
     const restart = restartCommand(server);
     return {
       obstacle: `its binary log is off; the next start turns it on, unless the server's own options prevent that: ${restart}`,
@@ -191,11 +184,29 @@ async function readStatus(server: Server): Promise<LogStatus | { readonly obstac
   return { ...position, isDurable: isDurable === "1", boundBytes, expirySeconds: Number(expirySeconds) };
 }
 
-/** A server without a log purges none, so the files of Aether's own log go too. */
-async function noteLogOff(server: Server): Promise<void> {
+/** Whether a server that refuses the login writes a log. If it does not, that is noted. */
+export async function probeLogFiles(server: Server): Promise<boolean> {
+  const folder = server.folder.onNode;
+  for (const index of await listIndexes(folder)) {
+    const newest = await readNewestName(folder, index);
+    // The server adds the next file to the index before it clears the mark of the last.
+    if ((await isInUse(folder, newest)) || (await readNewestName(folder, index)) !== newest) return true;
+  }
+  await noteLogOff(server, { removesFiles: false });
+  return false;
+}
+
+const listIndexes = async (folder: string) => (await readdir(folder)).filter((name) => name.endsWith(".index"));
+
+/** The server adds a file to its index once that has its first events. */
+const readNewestName = async (folder: string, index: string) => basename(((await readText(folder, index)) ?? "").trimEnd());
+
+/** A server without a log purges none. So the files of Aether's own log go too, but only on the server's own word. */
+async function noteLogOff(server: Server, { removesFiles }: { readonly removesFiles: boolean }): Promise<void> {
   const { folder, exec } = server;
-  if (!(await readdir(folder.onNode)).some((name) => name.endsWith(".index"))) return;
-  const execution = await exec(["sh", "-c", `cd "$0" && cat >${offNote} && rm -f ${ownLogName}.*`, folder.inside]);
+  if ((await listIndexes(folder.onNode)).length === 0) return;
+  const removal = removesFiles ? ` && rm -f ${ownLogName}.*` : "";
+  const execution = await exec(["sh", "-c", `cd "$0" && cat >${offNote}${removal}`, folder.inside]);
   execution.stdin.end(randomUUID());
   await readOutput(server, execution);
 }

@@ -13,14 +13,14 @@ const idsSql = "SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.orders";
 const end = { kind: "end" } as const;
 
 /** No piece has what `sql` writes. `from` is where that begins in the first file. */
-async function crashAfter(major: Major, sql: string) {
+async function crashAfter(major: Major, sql: string, signal: "SIGKILL" | "SIGTERM" = "SIGKILL") {
   const archive = await Archive.start({ major });
   await archive.source.sql("CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY, note TEXT);");
   await archive.copyLog();
   await archive.backUp();
   await archive.copyLog();
   await archive.source.sql(sql);
-  await archive.source.stop("SIGKILL");
+  await archive.source.stop(signal);
   const path = join(archive.source.folder, "aether-bin.000001");
   const read = () => readLogFiles(archive.source.folder, archive.cursor ?? "");
   return { archive, path, read, whole: readFileSync(path), from: Number(archive.cursor?.split(" ")[1]) };
@@ -50,9 +50,7 @@ describe.for(["10", "11"] as const)("the log of a crashed MariaDB %s", (major) =
       const start = ends[count - 1] ?? from;
       for (let at = start; at < last; at++) {
         const ending = await findEnding(whole.subarray(0, last).with(at, whole.readUInt8(at) ^ 1) as Buffer, start);
-        // Only the field in which the last event names its end shows that the event was written whole.
-        const isInThatField = [0, 1, 2, 3].some((back) => whole.readUInt32LE(Math.min(at - back, last - 4)) === last);
-        expect(ending, `damaged at ${at}`).toBeOneOf(isInThatField ? ["damaged", "torn"] : ["damaged"]);
+        expect(ending, `damaged at ${at}`).toBe("damaged");
         expect(await findEnding(whole.subarray(0, at), start), `cut at ${at}`).toBe("open");
       }
     }
@@ -82,6 +80,40 @@ describe.for(["10", "11"] as const)("the log of a crashed MariaDB %s", (major) =
     expect(await read()).toMatchObject({ damagedAt: "the file after aether-bin.000001", ranges: ofCut?.ranges });
     rmSync(join(archive.source.folder, "aether-bin.000003"));
     expect(await read()).toMatchObject({ damagedAt: "the file after aether-bin.000001", ranges: ofCut?.ranges });
+  });
+
+  it("has a gap if its last events are wiped before the server starts again, because the tables keep those rows", async () => {
+    const { archive, path, read, whole } = await crashAfter(major, `${insert(1)} ${insert(2)}`);
+    const wipe = (file: Buffer): Buffer => Buffer.from(file).fill(0, file.indexOf(insert(2).slice(0, -1)) - 19);
+    writeFileSync(path, wipe(whole));
+    await archive.source.start();
+    expect(await archive.source.sql(idsSql)).toBe("1,2");
+    expect.soft(await archive.copyLog({ isStored: false })).toBe("begins");
+    await archive.source.stop();
+    expect.soft((await read())?.damagedAt).toBe("aether-bin.000001");
+  });
+
+  it.for([
+    { sign: "the next file's list of GTIDs", signal: "SIGKILL" },
+    { sign: "its mark of a closed file", signal: "SIGTERM" },
+  ] as const)("shows by $sign that its end is lost", async ({ signal }) => {
+    const sql = `${insert(1)} SET gtid_domain_id = 7; ${insert(2)}`;
+    const { archive, path, read, whole, from } = await crashAfter(major, sql, signal);
+    const cuts = [from, whole.indexOf("row 2")];
+    for (const cut of signal === "SIGTERM" ? cuts : []) {
+      writeFileSync(path, whole.subarray(0, cut));
+      expect.soft((await read())?.damagedAt, `cut at ${cut}`).toBe("aether-bin.000001");
+    }
+    writeFileSync(path, whole);
+    await archive.source.start();
+    for (const cut of cuts) {
+      writeFileSync(path, whole.subarray(0, cut));
+      expect.soft((await read())?.damagedAt, `cut at ${cut}`).toBe("aether-bin.000001");
+      expect.soft(await archive.copyLog({ isStored: false }), `cut at ${cut}`).toBe("begins");
+    }
+    writeFileSync(path, whole);
+    expect((await read())?.damagedAt).toBeUndefined();
+    expect(await archive.copyLog()).toBe("continues");
   });
 
   it("has a gap if the server starts again, and fails a replay that meets the damage", async () => {

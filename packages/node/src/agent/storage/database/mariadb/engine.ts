@@ -1,8 +1,9 @@
 /** MariaDB 10.6 and later (docs/internals/storage.md). */
 import type { Engine, Server } from "../engine.ts";
 import { readBytes, readText, removeFile } from "../folder-files.ts";
+import { NoLogin } from "../no-login.ts";
 import { backUp } from "./base-backup.ts";
-import { findLogObstacle, markLog, readLog, readLogFiles, releaseLog, stopKeepingLog } from "./binary-log.ts";
+import { findLogObstacle, markLog, probeLogFiles, readLog, readLogFiles, releaseLog, stopKeepingLog } from "./binary-log.ts";
 import { drill } from "./check.ts";
 import { boundLog } from "./own-log.ts";
 import { setPassword } from "./password.ts";
@@ -49,6 +50,8 @@ async function findObstacle(server: Server): Promise<string | null> {
     probe.stdin.end();
     await readOutput(server, probe);
   } catch (error) {
+    // The files of a log that is off lack the server's writes.
+    if (error instanceof NoLogin && !(await probeLogFiles(server))) return error.message;
     if (error instanceof Obstacle) return error.message;
     throw error;
   }

@@ -83,7 +83,7 @@ export async function cutLog(log: FetchedLog, start: LogPosition): Promise<reado
       return true;
     };
     const { last, ending } = await scanFile(file, from, take);
-    if (ending === "damaged" || (ending === "torn" && name === names.at(-1))) throw missing(name);
+    if (ending === "damaged") throw missing(name);
     if (last !== null) {
       await file.truncate(last.end);
       parts.push({ name, from, ...last, statusSql });

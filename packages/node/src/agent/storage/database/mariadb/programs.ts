@@ -4,6 +4,7 @@ import { plainLines } from "@aether/system/internal/start-program";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
 import type { Server, Workplace } from "../engine.ts";
 import { awaitEnd, type Ended } from "../await-end.ts";
+import { NoLogin } from "../no-login.ts";
 import { readAnswer } from "../program-output.ts";
 
 /** The server runs, but its programs cannot work with it until somebody acts. The message has the remedy. */
@@ -66,7 +67,7 @@ export function explainFailure(place: Workplace, { code, complaints }: Ended): E
   const why = lines.find((line) => /\b(?:ERROR|[Ee]rror|FATAL|Failed)\b/.test(line)) ?? lines.at(-1) ?? `exit code ${code}`;
   if (code === noProgramCode) return new Obstacle(`the program ${why} is missing; install it in the image or on the host`);
   if (code !== noLoginCode) return new Error(`MariaDB: ${why}`);
-  return new Obstacle(
+  return new NoLogin(
     "no known login is an administrator's; set MARIADB_ROOT_PASSWORD to root's present password, " +
       `or let a start under a backup policy make an account: ${restartCommand(place)}`,
   );

@@ -11,14 +11,14 @@ export interface Scan {
   readonly last: { readonly end: number; readonly gtid: string } | null;
   /**
    * `declined`: a transaction was not taken. `closed`: the server has gone on in the next file, or has stopped. `open`: the file ends without that,
-   * perhaps inside an event. `torn`: it ends with bytes that are no event, as after a power cut. `damaged`: the server had written whole events
-   * from such bytes on, so it may have acknowledged those.
+   * perhaps inside an event. `damaged`: it has bytes that are no event, and the server may have acknowledged what was there.
    */
-  readonly ending: "declined" | "closed" | "open" | "torn" | "damaged";
+  readonly ending: "declined" | "closed" | "open" | "damaged";
 }
 
 export interface Transaction {
   readonly end: number;
+  readonly gtid: string;
   /** It has committed in this second, or later unless `isEndDated`. */
   readonly second: number;
   readonly isEndDated: boolean;
@@ -38,7 +38,7 @@ export interface Statement {
 /** Reads through one buffer, so a result holds until the next call. `bytes` is at most `windowBytes`. */
 type Read = (at: number, bytes: number) => Promise<Buffer>;
 
-const eventTypes = { query: 2, stop: 3, rotate: 4, commit: 16, prepare: 38, gtid: 162, compressedQuery: 165 };
+const eventTypes = { query: 2, stop: 3, rotate: 4, commit: 16, prepare: 38, gtid: 162, gtidList: 163, compressedQuery: 165 };
 const variableCodes = { flags: 0, sqlMode: 1, autoIncrement: 3, characterSets: 4, catalog: 6, defaultCollations: 131 };
 /** Of the session's variables that the server writes before the character sets: the size of the value, by its first byte. */
 const valueBytes = new Map<number, (first: number) => number>([
@@ -54,6 +54,8 @@ const headerBytes = 19;
 const headerField = { length: 9, end: 13 };
 /** The header and the part of a GTID event that is read. */
 const leadBytes = headerBytes + 13;
+/** In a list: the domain, the server and the sequence number. */
+const gtidBytes = 16;
 const windowBytes = 2 ** 20;
 /** The header and the fixed part of a query event. */
 const queryLeadBytes = headerBytes + 13;
@@ -82,8 +84,8 @@ export async function scanFile(file: FileHandle, from: number, take: (transactio
     // The checksum of the first event leaves out the mark of a file in use.
     const mustCheck = isChecksummed && at > firstEventAt;
     if (!hasHeader || end > size || (mustCheck && !(await hasRightChecksum(read, at, end)))) {
-      if (await hasEventFrom(read, at, size)) return { last, ending: "damaged" };
-      return { last, ending: hasHeader && end > size ? "open" : "torn" };
+      const isCut = hasHeader && end > size && !(await hasEventFrom(read, at, size));
+      return { last, ending: isCut ? "open" : "damaged" };
     }
     if (type === eventTypes.rotate || type === eventTypes.stop) return { last, ending: "closed" };
     if (type === eventTypes.gtid) {
@@ -97,7 +99,7 @@ export async function scanFile(file: FileHandle, from: number, take: (transactio
     if (open !== null && (isCommit || (isQuery && (open.isOneStatement || (await endsTransaction(file, end)))))) {
       const statement = isQuery && open.isOneStatement ? await readStatement(file, at, end) : null;
       const isEndDated = isQuery || datesCommits || statementEndSecond !== null;
-      if (!take({ end, second: Math.max(second, statementEndSecond ?? 0), isEndDated, statement }))
+      if (!take({ end, gtid: open.gtid, second: Math.max(second, statementEndSecond ?? 0), isEndDated, statement }))
         return { last, ending: "declined" };
       last = { end, gtid: open.gtid };
       open = null;
@@ -131,8 +133,7 @@ async function hasEventFrom(read: Read, from: number, size: number): Promise<boo
       const at = windowAt + offset;
       const length = (window.readUInt32LE(offset + headerField.end) - at) >>> 0;
       if (length < headerBytes || at + length > size) continue;
-      // The faulty event is known to begin here, so it needs no length that agrees.
-      if (at === from || length === window.readUInt32LE(offset + headerField.length)) return true;
+      if (length === window.readUInt32LE(offset + headerField.length)) return true;
     }
   }
   return false;
@@ -192,6 +193,21 @@ function uncompress(stored: Buffer): Buffer {
 async function endsTransaction(file: FileHandle, end: number): Promise<boolean> {
   const { buffer } = await file.read(Buffer.alloc(13), 0, 13, end - 13);
   return /\0(?:COMMIT|ROLLBACK)(?:.{4})?$/s.test(buffer.toString("latin1"));
+}
+
+/** The second event of a file has the last GTID of each domain and server before that file. Null if it is missing or damaged. */
+export async function readGtidList(file: FileHandle): Promise<readonly string[] | null> {
+  const read = openWindow(file);
+  const at = firstEventAt + (await read(firstEventAt, headerBytes)).readUInt32LE(headerField.length);
+  const lead = await read(at, headerBytes + 4);
+  // The upper four bits are flags.
+  const listBytes = (lead.readUInt32LE(headerBytes) % 2 ** 28) * gtidBytes;
+  if (lead.readUInt8(4) !== eventTypes.gtidList || listBytes > windowBytes) return null;
+  const list = await read(at + lead.length, listBytes);
+  return Array.from({ length: listBytes / gtidBytes }, (_, count) => {
+    const entry = list.subarray(count * gtidBytes);
+    return [entry.readUInt32LE(0), entry.readUInt32LE(4), entry.readBigUInt64LE(8)].join("-");
+  });
 }
 
 /** Whether the server has begun the file at its start. Its first event then has a time of creation. */
