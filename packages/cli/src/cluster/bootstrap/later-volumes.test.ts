@@ -12,6 +12,7 @@ it.for([
   { listed: { backups: [] }, commands: [restore, remove] },
   { listed: null, commands: [restore, remove] },
   { listed: { backups: [], isRepositoryMissing: true }, commands: [restore, remove] },
+  { listed: { backups: [], foreign: [], unreadableRepositories: ["app.shop.2"] }, commands: [restore, remove] },
   { listed: { backups: [], foreign: [backup] }, commands: [restore, remove] },
 ] as const)(
   "a held volume is given up only if it certainly has no backup from after the cluster's: $listed",

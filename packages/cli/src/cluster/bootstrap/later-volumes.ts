@@ -23,6 +23,7 @@ import { type Api, clientOf, once } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { requestJob, pollJob } from "../../storage/backup/api.ts";
+import { unreadableText } from "../../storage/backup/text.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import { listAdoptedVolumes } from "./adopted-disks.ts";
@@ -110,6 +111,8 @@ export function adviseOnHeldVolume(name: string, listed: Outcome | null, since: 
   if (listed.backups.some(({ at }) => at >= since)) return [restore];
   // Its folder may not be mounted or copied yet.
   if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${name} is missing; if there never was one`);
+  const unreadable = unreadableText(listed);
+  if (unreadable !== undefined) return restoreOrRemove(`${unreadable}; if ${name} has none there`);
   // Only the list of foreign backups shows that the repository was read.
   if (listed.foreign === undefined) return restoreOrRemove(`the repository of ${name} may be missing; if it has no backup`);
   // The application may have been renamed after the cluster's backup.

@@ -14,7 +14,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow, thinOut } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
-import { adviseAfterFault, progressText } from "./text.ts";
+import { adviseAfterFault, progressText, unreadableText } from "./text.ts";
 import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 
@@ -86,13 +86,17 @@ export async function requestJob(api: Api, volume: string, task: JobTask, consen
 }
 
 /** Polls the job until it ends, or `isReady` holds, also across a change of leader. */
-export function followJob(
+export async function followJob(
   session: Omit<Session, "context">,
   id: string,
   patienceMs = dayMs,
   isReady = (_job: JobShown) => false,
 ): Promise<JobShown> {
-  return withProgress(session, id, patienceMs, (waiting) => pollJob(session.api, id, waiting, isReady));
+  const job = await withProgress(session, id, patienceMs, (waiting) => pollJob(session.api, id, waiting, isReady));
+  // Whatever the command does next, it may take an older backup for the newest.
+  const unreadable = unreadableText(job.outcome);
+  if (unreadable !== undefined) session.shell.err(`warning: ${unreadable}\n`);
+  return job;
 }
 
 /** Polls these jobs, and those that were requested together with them, until all have ended. */

@@ -22,7 +22,7 @@ import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../backup/api.ts";
-import { foreignText, newerForeignText } from "../backup/text.ts";
+import { foreignText, newerForeignText, unreadableText } from "../backup/text.ts";
 import { awaitJob, bringBack, type NotBack, reportRestored } from "./bring-back.ts";
 
 export interface RestoredData {
@@ -74,7 +74,9 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
     const { outcome } = await awaitJob(session, await requestJob(api, id, { kind: "list", from: id }));
     const { backups = [], foreign = [], isRepositoryMissing = false } = outcome;
     const newest = backups.at(-1);
-    const doubt = isRepositoryMissing ? `there is no repository at ${repository}` : foreignText(foreign);
+    const doubt = isRepositoryMissing
+      ? `there is no repository at ${repository}`
+      : (unreadableText(outcome) ?? foreignText(foreign));
     if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
     shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
     // Only the catalog marks the backups of a deleted volume of this name.

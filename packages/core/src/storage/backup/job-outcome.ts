@@ -183,7 +183,7 @@ function recordList(world: World, job: VolumeJobRow, volume: string, location: s
     const catalog = catalogOf(world, volume);
     if (backups === undefined || catalog.location !== location) return [];
     const isGone = (known: Backup): boolean =>
-      known.machine === job.vm.instance && isOpenedBy(job, known) && !backups.some(({ id }) => id === known.id);
+      known.machine === job.vm.instance && isOpenedBy(job, outcome, known) && !backups.some(({ id }) => id === known.id);
     return [VolumeBackupsListed.of(volume, { location, backups: catalog.backups.filter((known) => !isGone(known)) })];
   }
   const searched = outcome.repositories?.includes(sharedRepository) === true && { includesShared: true };

@@ -371,6 +371,8 @@ export const Outcome = Schema.Struct({
   isRepositoryMissing: optional(Schema.Literal(true)),
   /** Of a list: the repositories that it has opened. Feature level 9. */
   repositories: optional(listOf(RepositoryName, jobRepositoriesMax)),
+  /** Of an operator's list: those that have another password, and so may have backups that it lacks. Feature level 9. */
+  unreadableRepositories: optional(listOf(RepositoryName, jobRepositoriesMax)),
   /** Of a backup whose order has `probesShared`. Feature level 9. */
   isSharedMissing: optional(Schema.Literal(true)),
   /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. */

@@ -1,10 +1,12 @@
 /** A repository below the address of `[volume_backup]`. Its id is its name (docs/internals/storage.md). */
 import { supports } from "../../cluster/cluster/state.ts";
+import { services } from "../../delivery/application/state.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import { listOwnerNames, noApplication } from "../../workloads/names/application-names.ts";
+import { keptVolumes, listOwnerNames, noApplication } from "../../workloads/names/application-names.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { defaultPolicyOf } from "../../workloads/spec/default-backup.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import type { RepositoryRecord } from "./events.ts";
 import { formatRepositoryName, parseRepositoryName, sharedRepository, type RepositoryOwner } from "../job/repository-names.ts";
@@ -56,6 +58,18 @@ export function findOwner(world: World, volume: string): RepositoryOwner | undef
   const [application = noApplication] = listOwnerNames(world, spec) ?? [];
   if (application !== noApplication) return { tenant, kind: "app", name: application };
   return { tenant, kind: "workload", name: workloadOfVolume(world, volume) };
+}
+
+/** An owner that is removed lasts as long as its volumes are kept for it. */
+export function ownerExists(world: World, { tenant, kind, name }: RepositoryOwner): boolean {
+  if (kind === "app" && keptVolumes(world, { name, tenant }).length > 0) return true;
+  const parts = kind === "app" ? [...world.by(services, "application", name), ...world.by(workloads, "application", name)] : [];
+  return (kind === "app" ? parts.map(({ id }) => id) : [name]).some((id) => {
+    const workload = world.get(workloads, id)?.row;
+    // A service that has no workload yet is being deployed.
+    if (workload === undefined) return kind === "app";
+    return workload.wanted !== "purged" && (workload.spec.tenant ?? null) === tenant;
+  });
 }
 
 /** Where the volume's next backup goes. That repository need not exist yet. */

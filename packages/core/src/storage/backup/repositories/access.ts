@@ -8,13 +8,15 @@
  * | upkeep               | that of the last backup, and each other one in which the rules remove a backup          |
  * | verification         | those that have the volume's backups                                                    |
  * | restore, read, drill | that of its backup. If the cluster does not know that backup, what a list opens         |
- * | list                 | those that the volume has used. For an operator, also those of its earlier namesakes    |
+ * | list                 | those that the volume has used. For an operator, also those of namesakes and old names  |
  * | the leader's search  | the shared one, on a node that gets its key anyway (search.ts)                          |
  * | a restore's note     | that of the last backup                                                                 |
  */
 import { shownBackupId } from "../newest.ts";
 import { agentSupports } from "../../../cluster/agent/state.ts";
+import { formerNamesMax } from "../../../delivery/application/events.ts";
 import type { World } from "../../../kernel/world.ts";
+import { listDataOwnerNames, noApplication } from "../../../workloads/names/application-names.ts";
 import { fullNameOfPart } from "../../../workloads/names/resolve.ts";
 import { workloadOf } from "../../../workloads/placement/state.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
@@ -42,13 +44,14 @@ import {
   findRecord,
   listGenerations,
   listPresent,
+  ownerExists,
   usesClusterStorage,
 } from "../../repository/state.ts";
 
 interface Choice {
   readonly names: readonly string[];
-  /** The first generation of an owner, which stands for all that the node finds at the address. */
-  readonly withAllGenerations?: string;
+  /** First generations, each of which stands for all of its owner's that the node finds at the address. */
+  readonly withAllGenerations?: readonly string[];
 }
 
 export const isInClusterStorage = (world: World, { volume, task }: VolumeJobRow): boolean =>
@@ -63,8 +66,8 @@ export function storageTerms(
   if (!isInClusterStorage(world, job) || !agentSupports(world, terms.node, "ownRepositories")) return {};
   if (!usesRepository(job.task) && terms.timeline === undefined) return {};
   const notesIn = terms.timeline && findPlaceOfNote(world, job);
-  const { names, withAllGenerations } = chooseRepositories(world, job, terms.policy.keep, terms.keptSets);
-  const further = [notesIn, withAllGenerations].filter((name) => name !== undefined);
+  const { names, withAllGenerations = [] } = chooseRepositories(world, job, terms.policy.keep, terms.keptSets);
+  const further = [notesIn, ...withAllGenerations].filter((name) => name !== undefined);
   const opened = [...new Set([...names.slice(0, jobRepositoriesMax - further.length), ...further])];
   const witness = findWitness(world, job);
   // Each disk is judged by itself, or an old disk's backups would hold back the schedule of a machine that has got a new one.
@@ -73,7 +76,7 @@ export function storageTerms(
   const storage = {
     repositories: opened.map((name) => ({
       ...describeKeys(world, name, job.rekeys !== undefined),
-      ...(name === withAllGenerations && { withAllGenerations: true }),
+      ...(withAllGenerations.includes(name) && { withAllGenerations: true }),
     })),
     ...(notesIn !== undefined && { notesIn }),
     ...(witness !== undefined && { witness }),
@@ -132,8 +135,16 @@ function search(world: World, job: VolumeJobRow): Choice {
   const related = [...listUsed(world, job), ...generations, ...listKeptUnderName(world, job)];
   const candidates = [own, ...(needsShared(world, job) ? [sharedRepository] : []), ...related].flat();
   const names = [...new Set(candidates)].filter((name) => mayOpen(world, job, name));
+  if (job.isByOperator !== true) return { names };
   // A cluster that has lost its state has no records of some generations.
-  return job.isByOperator === true ? { names, withAllGenerations: formatRepositoryName(owner) } : { names };
+  return { names, withAllGenerations: [owner, ...listFormerOwners(world, owner)].map((each) => formatRepositoryName(each)) };
+}
+
+/** The application under its former names. Another one may have such a name by now, and its key must not go to this node. */
+function listFormerOwners(world: World, owner: RepositoryOwner): readonly RepositoryOwner[] {
+  const names = owner.kind === "app" ? listDataOwnerNames(world, owner.name, owner.tenant) : [];
+  const formerOwners = names.filter((name) => name !== owner.name && name !== noApplication).map((name) => ({ ...owner, name }));
+  return formerOwners.filter((former) => !ownerExists(world, former)).slice(-formerNamesMax);
 }
 
 /** The shared repository may need the operator's password. So it is searched only once for a volume that has no backup there. */

@@ -17,8 +17,9 @@ import { findClusterStorage, findRecord } from "../../repository/state.ts";
 import { nameOfVolume } from "../../../workloads/names/resolve.ts";
 
 /** Whether the job could see the backup. */
-export function isOpenedBy({ order }: VolumeJobRow, backup: Backup): boolean {
+export function isOpenedBy({ order }: VolumeJobRow, outcome: Outcome, backup: Backup): boolean {
   const name = repositoryOf(backup);
+  if (outcome.unreadableRepositories?.includes(name) === true) return false;
   return order?.storage === undefined ? name === sharedRepository : findOpened(order.storage.repositories, name) !== undefined;
 }
 
@@ -30,7 +31,7 @@ export function findMissingFault(world: World, job: VolumeJobRow, outcome: Outco
   if (!supports(world, "volumeTimelines")) return undefined;
   const { location, backups } = catalogOf(world, volume);
   const last = backups.at(-1);
-  if (last === undefined || !location || location !== order?.policy.repository?.location || !isOpenedBy(job, last))
+  if (last === undefined || !location || location !== order?.policy.repository?.location || !isOpenedBy(job, outcome, last))
     return undefined;
   const name = repositoryOf(last);
   const isMissing = outcome.isRepositoryMissing ?? (task.from === volume && outcome.repositories?.includes(name) === false);
@@ -46,8 +47,8 @@ export function withUnopenedBackups(world: World, job: VolumeJobRow, outcome: Ou
   const isOfCatalog = vm === undefined && (!("from" in task) || task.from === volume);
   const isMerged = isOfCatalog && isInClusterStorage(world, job) && catalog.location === order?.policy.repository?.location;
   const merge = (known: readonly Backup[], reported: readonly Backup[]): readonly Backup[] => [
-    ...known.filter((backup) => isMerged && !isOpenedBy(job, backup)),
-    ...reported.filter((backup) => isOpenedBy(job, backup)),
+    ...known.filter((backup) => isMerged && !isOpenedBy(job, outcome, backup)),
+    ...reported.filter((backup) => isOpenedBy(job, outcome, backup)),
   ];
   const { backups, foreign } = outcome;
   return {

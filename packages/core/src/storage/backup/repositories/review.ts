@@ -7,12 +7,9 @@
 import { agents, agentSupports } from "../../../cluster/agent/state.ts";
 import { isSettled } from "../../../cluster/generation/state.ts";
 import { allMembers } from "../../../cluster/member/state.ts";
-import { services } from "../../../delivery/application/state.ts";
 import { isSameJson } from "../../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import type { World } from "../../../kernel/world.ts";
-import { keptVolumes } from "../../../workloads/names/application-names.ts";
-import { workloads } from "../../../workloads/workload/state.ts";
 import { catalogOf, catalogs } from "../state.ts";
 import { continuesBackups } from "../timeline.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
@@ -22,12 +19,13 @@ import { volumeJobs } from "../../job/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { BackupRepositoryRecorded, BackupRepositoryRekeyBegun, type RepositoryRecord } from "../../repository/events.ts";
-import { findOpened, parseRepositoryName, sharedRepository, type RepositoryOwner } from "../../job/repository-names.ts";
+import { findOpened, parseRepositoryName, sharedRepository } from "../../job/repository-names.ts";
 import {
   backupRepositories,
   findClusterStorage,
   findOwnRepository,
   findRecord,
+  ownerExists,
   usesClusterStorage,
 } from "../../repository/state.ts";
 
@@ -86,20 +84,8 @@ export function findRekeyingMember(world: World, volume: string, rekeys: string 
 function withoutGoneOwners(world: World, name: string, record: RepositoryRecord): RepositoryRecord {
   const isKept = (id: string): boolean =>
     isAllDisks(id) ? specOfVolume(world, id) !== undefined : world.get(volumes, id)?.row.wanted === "kept";
-  const isAbandoned = record.state === "open" && !exists(world, parseRepositoryName(name).owner);
+  const isAbandoned = record.state === "open" && !ownerExists(world, parseRepositoryName(name).owner);
   return { ...record, heirs: record.heirs.filter(isKept), ...(isAbandoned && { state: "closed" }) };
-}
-
-/** An owner that is removed lasts as long as its volumes are kept for it. */
-function exists(world: World, { tenant, kind, name }: RepositoryOwner): boolean {
-  if (kind === "app" && keptVolumes(world, { name, tenant }).length > 0) return true;
-  const parts = kind === "app" ? [...world.by(services, "application", name), ...world.by(workloads, "application", name)] : [];
-  return (kind === "app" ? parts.map(({ id }) => id) : [name]).some((id) => {
-    const workload = world.get(workloads, id)?.row;
-    // A service that has no workload yet is being deployed.
-    if (workload === undefined) return kind === "app";
-    return workload.wanted !== "purged" && (workload.spec.tenant ?? null) === tenant;
-  });
 }
 
 /** A job that was ordered before the change has only the former key, and would lose it halfway. */

@@ -23,7 +23,7 @@ import { volumesOf } from "./machine-tags.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { backupsFor } from "./ownership.ts";
 import { canReadInPasses, entranceOf } from "./passes.ts";
-import { isMarkedInOtherGeneration } from "./repositories/markers.ts";
+import { mayBeInOtherGeneration } from "./repositories/markers.ts";
 import { prepareRepository } from "./repositories/prepare.ts";
 import type { Stored } from "./restic-output.ts";
 import type { Restic } from "./restic.ts";
@@ -86,7 +86,7 @@ async function findUnreadFault(job: Job, volume: string): Promise<FaultKind | un
   const { storage } = job.order;
   if (storage === undefined) return undefined;
   // The leader's search would not end this wait, because only an operator's list opens other generations.
-  if (await isMarkedInOtherGeneration(job, volume)) return "earlier-backups";
+  if (await mayBeInOtherGeneration(job, volume)) return "earlier-backups";
   const isUnsearched = storage.unsearchedVolumes?.includes(volume) === true;
   return isUnsearched && (await job.repositories.hasSnapshots(sharedRepository)) ? "unread-backups" : undefined;
 }

@@ -193,7 +193,8 @@ export class JobRunner {
       job.signal.throwIfAborted();
       await this.#save({});
       // A job that fails in its second hook has made a backup too.
-      await (job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job)).finally(() => markBackedUpVolumes(job));
+      const work = job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job);
+      await work.finally(() => markBackedUpVolumes(job, this.#ports.log));
       // The data is replaced, also if the repository takes no note. The job's row and the next backup say the same.
       await noteRestore(job).catch((error: unknown) =>
         this.#ports.log.warn("restore-not-noted", { job: this.#id, why: reasonOf(error) }),

@@ -23,8 +23,9 @@ import { listLoneParts, partsOf } from "./two-parts.ts";
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant, storage } = job.order;
   job.reportProgress({ step: "reading the repository" });
-  const { all, found } = await job.repositories.list();
+  const { all, found, unreadable } = await job.repositories.list();
   if (storage !== undefined) job.outcome.repositories = found.slice(0, jobRepositoriesMax);
+  if (unreadable.length > 0) job.outcome.unreadableRepositories = unreadable.slice(0, jobRepositoriesMax);
   // An application that has never had a backup has no repository, although the storage is there.
   const isMissing = found.length === 0 && !(storage?.witness !== undefined && (await job.repositories.exists(storage.witness)));
   // Only a cluster that names owners knows this field.

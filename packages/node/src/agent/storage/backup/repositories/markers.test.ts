@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { Job } from "../job.ts";
 import { orderOf } from "../testing/backup-story.ts";
-import { isMarkedInOtherGeneration, markBackedUpVolumes } from "./markers.ts";
+import { mayBeInOtherGeneration, markBackedUpVolumes } from "./markers.ts";
 
 const storage = { repositories: [{ name: "app.shop", keysFrom: [] }] };
 const orderFor = (volume: string, fullName: string, renamedVolumes: readonly string[] = []) =>
@@ -9,14 +9,16 @@ const orderFor = (volume: string, fullName: string, renamedVolumes: readonly str
 
 /** Ends a backup's job in one generation. The result asks for a volume from another. */
 async function endJob(order: object, outcome: object = { backup: {} }) {
-  const files: { name: string }[] = [];
+  // The marker of some other volume.
+  const files = [{ name: "0a-0b" }];
   const repositories = {
     putFile: async (path: string) => files.push({ name: path.split("/").at(-1)! }),
     listFiles: async () => files,
+    hasSnapshots: async () => true,
     listOtherGenerations: async () => ["app.shop"],
   };
-  await markBackedUpVolumes({ order, outcome, repositories } as unknown as Job);
-  return (asker: Job["order"]) => isMarkedInOtherGeneration({ order: asker, repositories } as unknown as Job, asker.volume);
+  await markBackedUpVolumes({ order, outcome, repositories } as unknown as Job, console);
+  return (asker: Job["order"]) => mayBeInOtherGeneration({ order: asker, repositories } as unknown as Job, asker.volume);
 }
 
 it.for([
@@ -31,6 +33,14 @@ it.for([
 ])("a backup counts for a later volume with $asker: $isFound", async ({ order, isFound }) => {
   const isMarked = await endJob(orderFor("db.0.data", "shop/db.0.data"));
   expect(await isMarked(order)).toBe(isFound);
+});
+
+it("a backup counts for a later volume that had its full name before a rename", async () => {
+  const isMarked = await endJob(orderFor("db.0.data", "shop/db.0.data"));
+  const order = orderFor("shop-db.0.data", "store/db.0.data");
+  expect(await isMarked({ ...order, owner: { ...order.owner!, formerFullNames: [{ name: "shop/db.0.data", until: 1 }] } })).toBe(
+    true,
+  );
 });
 
 it("a machine's backup counts for each of its disks", async () => {

@@ -4,13 +4,23 @@
  */
 import { digestOfVolume } from "@aether/core/internal/storage/job/volume-digest";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
+import type { AgentPorts } from "../../../ports.ts";
+import { reasonOf } from "../../../workloads/tasks/record.ts";
 import type { Job } from "../job.ts";
 
 const markersFolder = "volume-markers";
+const markerPattern = /^[0-9a-f]+-[0-9a-f]+$/;
 
-/** A marker follows its backup, because that of a failed job would hold back a later volume for nothing. */
-export async function markBackedUpVolumes({ order, outcome, repositories }: Job): Promise<void> {
-  if (outcome.backup === undefined || order.storage === undefined) return;
+/**
+ * A marker follows its backup, because that of a failed job would hold back a later volume for nothing. It never rejects: the backup is whole
+ * without its marker, and the next one writes that.
+ */
+export async function markBackedUpVolumes(job: Job, log: AgentPorts["log"]): Promise<void> {
+  if (job.outcome.backup === undefined || job.order.storage === undefined) return;
+  await putMarkers(job).catch((error: unknown) => log.warn("backup-not-marked", { job: job.id, why: reasonOf(error) }));
+}
+
+async function putMarkers({ order, repositories }: Job): Promise<void> {
   const present = new Set((await repositories.listFiles(markersFolder)).map(({ name }) => name));
   for (const volume of order.vm?.disks ?? [order.volume]) {
     const marker = `${digestOfVolume(volume)}-${digestOfName(order, volume)}`;
@@ -18,16 +28,24 @@ export async function markBackedUpVolumes({ order, outcome, repositories }: Job)
   }
 }
 
-/** As in ownership.ts, a backup counts by the volume's id, or by its full name unless a volume that was renamed since has made it. */
-export async function isMarkedInOtherGeneration({ order, repositories }: Job, volume: string): Promise<boolean> {
-  const renamed = new Set(order.owner?.renamedVolumes.map(digestOfVolume));
+/**
+ * As in ownership.ts, a backup counts by the volume's id, or by one of its full names unless a volume that was renamed since has made it.
+ * No marker is ever removed, because only a key shows whose snapshots are left. So they count while their repository has any snapshot.
+ */
+export async function mayBeInOtherGeneration({ order, repositories }: Job, volume: string): Promise<boolean> {
+  const { renamedVolumes = [], formerNames = [], formerFullNames = [] } = order.owner ?? {};
+  const renamed = new Set(renamedVolumes.map(digestOfVolume));
+  const formerDigests = volume === order.volume ? formerFullNames.map(({ name }) => digestOfVolume(name)) : [];
+  const names = new Set([digestOfName(order, volume), ...formerDigests]);
   function isOfVolume(marker: string): boolean {
-    const [id = "", name] = marker.split("-");
-    return id === digestOfVolume(volume) || (name === digestOfName(order, volume) && !renamed.has(id));
+    const [id = "", name = ""] = marker.split("-");
+    return id === digestOfVolume(volume) || (names.has(name) && !renamed.has(id));
   }
-  for (const generation of await repositories.listOtherGenerations()) {
-    const markers = await repositories.listFiles(markersFolder, generation);
-    if (markers.some(({ name }) => isOfVolume(name))) return true;
+  for (const generation of await repositories.listOtherGenerations(formerNames)) {
+    const markers = (await repositories.listFiles(markersFolder, generation)).filter(({ name }) => markerPattern.test(name));
+    // Snapshots without any marker may be of any volume: the markers have failed, or `restic copy` has left them behind.
+    const mayHaveVolume = markers.length === 0 || markers.some(({ name }) => isOfVolume(name));
+    if (mayHaveVolume && (await repositories.hasSnapshots(generation))) return true;
   }
   return false;
 }

@@ -14,6 +14,7 @@ import {
   parseRepositoryName,
   repositoryOf,
   sharedRepository,
+  type RepositoryOwner,
 } from "@aether/core/internal/storage/job/repository-names";
 import type { Stored } from "../restic-output.ts";
 import { isWrongPassword, lacksRepository, Restic, type ResticSetting } from "../restic.ts";
@@ -27,17 +28,19 @@ export interface RepositoryPorts extends Omit<ResticSetting, "repository" | "pas
   readonly fetchKey: (name: string, password: string) => Promise<Buffer>;
 }
 
-/** What a job's order says of them. The copy of a database's log has no job. */
-type Terms = Pick<JobOrder, "storage"> & { readonly policy: Pick<JobOrder["policy"], "repository"> };
-
 interface Listing {
   /** The backups of all repositories as one series, oldest first. */
   readonly all: readonly Stored[];
-  /** The names of those that exist, the order's own first. */
+  /** The names of those that were read, the order's own first. */
   readonly found: readonly string[];
+  /** The names of those that have another password. */
+  readonly unreadable: readonly string[];
   /** restic's snapshots in the one that the job works in. A backup may have two. */
   readonly snapshots: readonly Stored[];
 }
+
+/** What a job's order says of them. The copy of a database's log has no job. */
+type Terms = Pick<JobOrder, "storage"> & { readonly policy: Pick<JobOrder["policy"], "repository"> };
 
 export class Repositories {
   readonly #order: Terms;
@@ -119,32 +122,38 @@ export class Repositories {
     }
   }
 
-  /** The folders at the address that are named as further generations of this one's owner, the newest first. It needs no key. */
-  async listOtherGenerations(name = this.#current): Promise<readonly string[]> {
-    const { owner } = parseRepositoryName(name);
-    const folders = await (await openFiles(this.#settingOf(sharedRepository))).listFolders();
-    return folders
-      .filter((folder) => folder !== name && isGenerationOf(owner, folder))
-      .toSorted((a, b) => parseRepositoryName(b).generation - parseRepositoryName(a).generation);
+  /** Those of the present one's owner, also under its `formerNames`. It needs no key. */
+  async listOtherGenerations(formerNames: readonly string[]): Promise<readonly string[]> {
+    const { owner } = parseRepositoryName(this.#current);
+    const generations = await this.#listGenerations([owner, ...formerNames.map((name) => ({ ...owner, name }))]);
+    return generations.filter((name) => name !== this.#current);
   }
 
+  /**
+   * An operator's search may meet a stranger's repository, which must not hide the others. If no repository opens, the cluster's password
+   * is the likelier fault, so the search fails.
+   */
   async list(): Promise<Listing> {
     let snapshots: readonly Stored[] = [];
     const all: Stored[] = [];
     const found: string[] = [];
-    const searched = this.#all.find(({ withAllGenerations }) => withAllGenerations === true);
-    const generations = searched === undefined ? [] : await this.listOtherGenerations(searched.name);
+    const refusals = new Map<string, unknown>();
+    const searched = this.#all.filter(({ withAllGenerations }) => withAllGenerations === true);
+    const owners = searched.map(({ name }) => parseRepositoryName(name).owner);
+    const generations = owners.length === 0 ? [] : await this.#listGenerations(owners);
     for (const name of new Set([...this.names, ...generations])) {
-      const password = findOpened(this.#all, name)?.password;
-      // The node does not ask for the operator's password in vain.
-      const isMissing = this.#order.storage !== undefined && password !== undefined && !(await this.exists(name));
-      const stored = isMissing ? null : await this.#listOrNull(name);
+      const stored = await this.#listOrNull(name).catch((error: unknown) => {
+        if (searched.length === 0 || !isWrongPassword(error)) throw error;
+        refusals.set(name, error);
+        return null;
+      });
       if (stored === null) continue;
       found.push(name);
       if (name === this.#current) snapshots = stored;
       all.push(...joinBackups(stored).map((each) => (name === sharedRepository ? each : { ...each, repository: name })));
     }
-    return { all: all.toSorted((a, b) => a.at - b.at), found, snapshots };
+    if (found.length === 0 && refusals.size > 0) throw refusals.values().next().value;
+    return { all: all.toSorted((a, b) => a.at - b.at), found, unreadable: [...refusals.keys()], snapshots };
   }
 
   /** For a job that needs a backup. */
@@ -154,7 +163,18 @@ export class Repositories {
     return all;
   }
 
+  /** The folders at the address that are named as repositories of these owners, the newest generation first. */
+  async #listGenerations(owners: readonly RepositoryOwner[]): Promise<readonly string[]> {
+    const folders = await (await openFiles(this.#settingOf(sharedRepository))).listFolders();
+    return folders
+      .filter((folder) => owners.some((owner) => isGenerationOf(owner, folder)))
+      .toSorted((a, b) => parseRepositoryName(b).generation - parseRepositoryName(a).generation);
+  }
+
   async #listOrNull(name: string): Promise<readonly Stored[] | null> {
+    const password = findOpened(this.#all, name)?.password;
+    // The node does not ask for the operator's password in vain.
+    if (this.#order.storage !== undefined && password !== undefined && !(await this.exists(name))) return null;
     return (await this.open(undefined, name)).listSnapshots().catch((error: unknown) => {
       if (lacksRepository(error)) return null;
       throw error;
