@@ -155,7 +155,10 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     await source.start();
     await source.sql(insert(2));
     await source.stop("SIGKILL");
-    appendFileSync(join(source.folder, listLogFiles(source).at(-1) ?? ""), "half of an event, as a power cut leaves it");
+    // Half of an event, as a power cut leaves it. The statement's text follows a header of 19 bytes.
+    const path = join(source.folder, listLogFiles(source).at(-1) ?? "");
+    const whole = readFileSync(path);
+    appendFileSync(path, encodeCutCopy(whole, whole.indexOf(insert(2).slice(0, -1)) - 19).subarray(0, 30));
     await source.start();
     await source.sql(`${insert(3)} INSERT INTO shop.audit VALUES (7);`);
     expect(await archive.copyLog()).toBe("continues");
