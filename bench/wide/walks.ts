@@ -26,6 +26,8 @@ const commit = "git -C repository add . && git -C repository -c user.name=bench 
 const backup = `${restic} backup data`;
 const restore = `${restic} restore latest --target restored-{id}`;
 const copy = "cp -a data copy-{id} && sync -f data";
+/** A release is complete when its instance has run for `healthy_for`, which is 10 s by default. */
+const watch = "sleep 9999 & sleep 10; kill $!";
 const proposal: Step = {
   before: change("proposed.toml"),
   line: "proposal create proposed.toml --reason bench",
@@ -47,10 +49,10 @@ const lines: Readonly<Record<string, readonly (string | Step)[]>> = {
     "completion bash",
   ],
   deployments: [
-    { before: change("shop.toml"), line: "deploy shop.toml" },
+    { before: change("shop.toml"), line: "deploy shop.toml", byHand: watch },
     "deploy status shop",
-    "rollback shop",
-    "app rollback shop",
+    { line: "rollback shop", byHand: watch },
+    { line: "app rollback shop", byHand: watch },
     "scale shop --instances 2",
     "app scale shop --instances 1",
     "app restart shop",
@@ -64,7 +66,7 @@ const lines: Readonly<Record<string, readonly (string | Step)[]>> = {
     "app access revoke shop --host-network --yes",
     "app rename shop/web front",
     "app rename shop/front web",
-    "deploy proposed.toml --name {id}",
+    { line: "deploy proposed.toml --name {id}", byHand: watch },
     "app remove {id} --yes",
   ],
   workloads: [
@@ -168,7 +170,13 @@ const lines: Readonly<Record<string, readonly (string | Step)[]>> = {
     "cluster log-sink check {id}",
     "cluster log-sink remove {id} --yes",
   ],
-  proposals: [proposal, "proposal show {kept}", "proposal reject {kept}", proposal, "proposal approve {kept} --yes"],
+  proposals: [
+    proposal,
+    "proposal show {kept}",
+    "proposal reject {kept}",
+    proposal,
+    { line: "proposal approve {kept} --yes", byHand: watch },
+  ],
   git: [
     { before: commit, line: "git add repository --name {id}", byHand: "git clone -q --no-local repository clone-{id}" },
     { before: `${change("repository/git-0.toml")} && ${commit}`, line: "git sync {id}", byHand: "git -C clone-{id} pull -q" },
