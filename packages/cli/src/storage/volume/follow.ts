@@ -16,7 +16,7 @@ const copyText = ({ standalone }: VolumeShown): string | undefined =>
 
 /** Resolves with the volume when it has reached the goal, or at once with `--detach`. */
 export function followVolume(api: Api, call: Invocation, id: string, goal: Goal): Promise<VolumeShown> {
-  return waitFor({ ...goal, withinMs: call.duration("timeout") ?? goal.withinMs, everyMs: 200 }, async () => {
+  return waitFor({ ...goal, withinMs: call.duration("timeout") ?? goal.withinMs }, async () => {
     const volume = await requireVolume(api, id);
     if (call.switched("detach") || goal.isReached(volume)) return { ready: volume };
     const why = volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? copyText(volume);

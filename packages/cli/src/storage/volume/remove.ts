@@ -38,7 +38,7 @@ interface Removal {
 /** A node that is away confirms only when it returns. */
 function awaitRemoval(call: Invocation, { what, node, showCommand, isPending }: Removal): Promise<null> {
   const hint = `see: ${showCommand}`;
-  const waiting = { what, withinMs: call.duration("timeout") ?? 120_000, everyMs: 200, hint };
+  const waiting = { what, withinMs: call.duration("timeout") ?? 120_000, hint };
   return waitFor(waiting, async () =>
     (await isPending()) ? { waiting: `${node} has not confirmed it; the order stands if you stop waiting` } : { ready: null },
   );

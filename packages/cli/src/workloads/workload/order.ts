@@ -30,7 +30,6 @@ export function followOrder<A>(
   const waiting = {
     what,
     withinMs: call.duration("timeout") ?? patienceMs,
-    everyMs: 200,
     hint: `it goes on without you: ${showCommand}`,
     inform: (text: string) => progress.inform(text),
   };
