@@ -35,6 +35,8 @@ describe("what a command waits for before it begins", () => {
     "cluster/node/drain.ts",
     "cluster/log/events.ts",
     "cluster/cluster/status.ts",
+    "monitoring/alerts/health.ts",
+    "sources/proposal/reject.ts",
   ])("is no more than the reader of the contexts file, for %s", (file) => {
     expect(loadedBy(file)).toEqual(["smol-toml"]);
   });

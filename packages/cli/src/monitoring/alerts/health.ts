@@ -2,7 +2,7 @@
 import { members as memberTable } from "@aether/core/internal/cluster/member/state";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, buildReason, serversFirst, withStatus } from "@aether/core/internal/monitoring/health/wording";
-import { downFinding } from "@aether/core/internal/cluster/member/conditions";
+import { downFinding } from "@aether/core/internal/cluster/member/down-finding";
 import { locatePages } from "../../base/bundle/manual-pages.ts";
 import { clientOf } from "../../base/context/api.ts";
 import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";

@@ -1,15 +1,12 @@
-/** `aether git add|set|remove`. */
+/** `aether git add|set`. */
 import { joinAddressesOf } from "@aether/core/internal/cluster/agent-protocol/join-addresses";
-import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/decide";
+import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/spec-rules";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { withConnection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { confirm } from "../../base/terminal/confirm.ts";
-import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, refused, usage } from "../../base/terminal/failure.ts";
-import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { withSource } from "./connection.ts";
 import { followSource } from "./follow.ts";
@@ -70,15 +67,3 @@ async function store(
   }
   return isChanged || changed;
 }
-
-export const remove: Run = (call, shell) =>
-  withSource(call, shell, async (api, { name, objects, spec }) => {
-    const kept = `${counted(objects, "object")} ${objects === 1 ? "stays" : "stay"}, without an owner`;
-    await confirm(shell, `the cluster will no longer follow ${name}; ${kept}`, call.switched("yes"));
-    const { index } = await clientOf(api).git.remove(name, once());
-    printResult(call, shell, { name, index, objects }, `removed git source ${name}; ${kept}`);
-    // An age key may be the only one that opens the repository's secrets.
-    if (JSON.stringify(spec).includes("${secrets:"))
-      shell.err("note: its credentials stay too, under aether-git/; see: aether secret list\n");
-    return exit.done;
-  });

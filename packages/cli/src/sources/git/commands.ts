@@ -50,8 +50,8 @@ const credentials =
   "A credential is @FILE, - for standard input, or '${secrets:aether-git/NAME}'.\nIt is stored as a secret of the cluster.";
 const following = [detach, timeout("how long to wait for the commit (default 5m)")];
 
-const change = (verb: "add" | "set" | "remove") => async () => ({ run: (await import("./change.ts"))[verb] });
-const steer = (verb: "sync" | "approve" | "suspend" | "resume" | "patch") => async () => ({
+const change = (verb: "add" | "set") => async () => ({ run: (await import("./change.ts"))[verb] });
+const steer = (verb: "sync" | "approve" | "suspend" | "resume" | "patch" | "remove") => async () => ({
   run: (await import("./steer.ts"))[verb],
 });
 const show = (verb: "list" | "status") => async () => ({ run: (await import("./show.ts"))[verb] });
@@ -174,6 +174,6 @@ export const gitCommands: readonly CommandSpec[] = [
     args: [{ ...name, about: "the source", optional: false }],
     flags: [yes],
     outputs: tableAndJson,
-    load: change("remove"),
+    load: steer("remove"),
   },
 ];

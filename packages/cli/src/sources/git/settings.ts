@@ -6,7 +6,7 @@ import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import { withoutUndefined } from "@aether/core/internal/config/toml/defaults";
 import { formatIssues } from "@aether/core/internal/kernel/define";
-import { validateSpec } from "@aether/core/internal/sources/git-source/decide";
+import { validateSpec } from "@aether/core/internal/sources/git-source/spec-rules";
 import { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { readAuthorities } from "../../base/terminal/authorities.ts";

@@ -1,9 +1,10 @@
-/** `aether git sync|approve|suspend|resume|patch`. */
+/** `aether git sync|approve|suspend|resume|patch|remove`. */
 import { putsDataAtStake } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -74,5 +75,17 @@ export const patch: Run = (call, shell) =>
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : text);
     for (const note of answer.notes) shell.err(`note: ${printable(note)}\n`);
     if (answer.patch === "" && answer.notes.length === 0) shell.err("note: nothing differs from the applied commit\n");
+    return exit.done;
+  });
+
+export const remove: Run = (call, shell) =>
+  withSource(call, shell, async (api, { name, objects, spec }) => {
+    const kept = `${counted(objects, "object")} ${objects === 1 ? "stays" : "stay"}, without an owner`;
+    await confirm(shell, `the cluster will no longer follow ${name}; ${kept}`, call.switched("yes"));
+    const { index } = await clientOf(api).git.remove(name, once());
+    printResult(call, shell, { name, index, objects }, `removed git source ${name}; ${kept}`);
+    // An age key may be the only one that opens the repository's secrets.
+    if (JSON.stringify(spec).includes("${secrets:"))
+      shell.err("note: its credentials stay too, under aether-git/; see: aether secret list\n");
     return exit.done;
   });

@@ -6,7 +6,7 @@ import { confirmCopy, files, planFlags } from "../plan-flags.ts";
 export const proposalGroup: Group = { path: ["proposal"], summary: "Changes that wait for a person's approval" };
 
 const id = { name: "id", about: "the proposal's id", completion: "proposal" };
-const review = (verb: "list" | "show" | "approve" | "reject") => async () => ({ run: (await import("./review.ts"))[verb] });
+const review = (verb: "show" | "approve") => async () => ({ run: (await import("./review.ts"))[verb] });
 
 export const proposalCommands: readonly CommandSpec[] = [
   {
@@ -29,7 +29,7 @@ export const proposalCommands: readonly CommandSpec[] = [
     args: [],
     flags: [{ name: "all", kind: "switch", about: "also those that ended in the last week" }],
     outputs: allOutputs,
-    load: review("list"),
+    load: () => import("./list.ts"),
   },
   {
     path: ["proposal", "show"],
@@ -57,6 +57,6 @@ export const proposalCommands: readonly CommandSpec[] = [
     args: [id],
     flags: [reason],
     outputs: tableAndJson,
-    load: review("reject"),
+    load: () => import("./reject.ts"),
   },
 ];

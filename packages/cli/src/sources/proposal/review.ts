@@ -1,38 +1,16 @@
-/** `aether proposal list|show|approve|reject`. */
-import { idOf } from "@aether/core/internal/sources/object/object";
-import type { ProposalSummary } from "@aether/core/internal/sources/proposal/routes";
+/** `aether proposal show|approve`. */
 import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
-import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { followChanges } from "../plan.ts";
 import { requireAnswers } from "../plan-checks.ts";
 import { planTimeoutMs, readProposal } from "./requests.ts";
 import { formatProposal } from "./text.ts";
-
-const columns: readonly Column<ProposalSummary>[] = [
-  { title: "ID", cell: ({ id }) => id },
-  { title: "STATE", cell: ({ state }) => state },
-  { title: "AUTHOR", cell: ({ author }) => author },
-  { title: "CHANGES", cell: ({ changes }) => changes.map(idOf).join(", ") },
-  { title: "MADE", cell: ({ createdAt }) => momentText(createdAt), spare: 1 },
-  { title: "ENDED BY", cell: ({ ended }) => ended?.by ?? "-", spare: 2 },
-  { title: "REASON", cell: ({ reason }) => printable(reason), wide: true },
-];
-
-export const list: Run = async (call, shell) => {
-  const { index, proposals: all } = await withConnection(call, shell, ({ api }) => clientOf(api).proposals.list());
-  const proposals = all.filter(({ state }) => state === "open" || call.switched("all"));
-  const table = renderTable(columns, proposals, call.output === "wide", shell.columns).trimEnd();
-  printResult(call, shell, { index, proposals }, proposals.length === 0 ? "no proposal is open" : table);
-  return exit.done;
-};
 
 export const show: Run = async (call, shell) => {
   const proposal = await withConnection(call, shell, ({ api }) => readProposal(api, call.arg("id")));
@@ -60,11 +38,3 @@ export const approve: Run = (call, shell) =>
     if (!call.switched("detach")) await followChanges(plan.changes, written, { connection, call, shell });
     return exit.done;
   });
-
-export const reject: Run = async (call, shell) => {
-  const id = call.arg("id");
-  const body = { reason: call.text("reason") ?? "" };
-  const { index } = await withConnection(call, shell, ({ api }) => clientOf(api).proposals.reject(id, once({ body })));
-  printResult(call, shell, { id, index }, `proposal ${id} is rejected, and nothing was applied`);
-  return exit.done;
-};

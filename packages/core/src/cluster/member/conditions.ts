@@ -1,8 +1,7 @@
 /** What can be wrong with members, as far as the rows show it. */
 import { agents } from "../agent/state.ts";
 import { theCluster } from "../cluster/state.ts";
-import { nodeOrigin, post, type Condition, type Finding } from "../../kernel/condition.ts";
-import { isCloud, type Provider } from "../../kernel/grammar.ts";
+import { nodeOrigin, type Condition, type Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { targets } from "../../maintenance/operation/state.ts";
 import { nodeReboots } from "../../maintenance/reboot/state.ts";
@@ -11,13 +10,11 @@ import { hasJoined, joinedMembers, members, type NodeRow } from "./state.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { disruptionOf } from "../disruption/state.ts";
 import { describeDeletedMachine } from "./deleted-machine.ts";
+import { downFinding, switchOnFirst } from "./down-finding.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
 import { listKeptVolumes } from "../../storage/volume/state.ts";
 import { recoveryRemedy } from "./recovery-remedy.ts";
-
-/** The daemon of an own host starts with its machine, and no command of Aether's reaches one that is off and has no power_command. */
-const switchOnFirst = "to bring it back, switch its machine on; if that runs already";
 
 export const memberDown: Condition<NodeRow> = {
   name: "member-down",
@@ -102,19 +99,6 @@ export function describeMissingMachine(world: World, name: string): Finding | un
   return {
     summary: `member ${name} waits for a new machine`,
     next: { when: "to follow that", command: "aether cluster status" },
-  };
-}
-
-/** The leader works the power switches, so without a quorum only the operator's computer can help. */
-export function downFinding(name: string, provider: Provider, hasQuorum = true): Finding {
-  return {
-    summary: `member ${name} does not answer`,
-    next:
-      isCloud(provider) && hasQuorum
-        ? { when: "if its machine is off", command: `aether node power ${name} on` }
-        : { when: provider === "hosts" ? switchOnFirst : "to bring it back", command: "aether cluster start" },
-    needsPerson: !isCloud(provider) || !hasQuorum,
-    ...(provider !== "hosts" && hasQuorum && { action: post("Switch on", `/v1/nodes/${name}/power`, { action: "on" }) }),
   };
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { AlertBench, minutes } from "../alert-evaluation/testing/alert-bench.ts";
 import { SilenceAlerts } from "../alert/commands.ts";
-import { downFinding } from "../../cluster/member/conditions.ts";
+import { downFinding } from "../../cluster/member/down-finding.ts";
 import { NodeDrained, NodeDrainStarted, NodeLost } from "../../cluster/member/events.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { evaluateHealth } from "./verdict.ts";
