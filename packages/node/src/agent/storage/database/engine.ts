@@ -29,8 +29,8 @@ export interface Engine {
    */
   readonly markLog?: (folder: string, cursor: string) => Promise<LogMark | null>;
   /**
-   * `readLog` from the log's files alone, for a server that is down and may never start again. `folder` is a path on the node. Null unless
-   * they continue `cursor`.
+   * `readLog` from the log's files alone, for a server that refuses the login, or is down and may never start again. `folder` is a path on
+   * the node. Null unless they continue `cursor`.
    */
   readonly readLogFiles?: (folder: string, cursor: string) => Promise<LogRest | null>;
   /** The repository has the log up to `cursor`. */

@@ -79,7 +79,7 @@ export async function readLogFiles(folder: string, cursor: string): Promise<LogR
   const newest = await readNewestName(folder, `${baseOf(stored)}.index`);
   const files = filesFrom(await measureFiles(folder, listSiblings(await readdir(folder), stored)), stored);
   const start = await findStart(folder, cursor, files.slice(0, 1), isDurable);
-  if (start === null) return null;
+  if (start === null || (await hasGoneOnElsewhere(folder, newest))) return null;
   // Such a log may lack acknowledged transactions, and nobody knows since when.
   for (const { name } of isDurable ? [] : files) if (await isInUse(folder, name)) return null;
   const { end, committedAt, damagedAt } = await findLastCommit(folder, files, start, newest);
@@ -87,6 +87,18 @@ export async function readLogFiles(folder: string, cursor: string): Promise<LogR
   const next = await formatCursor(folder, { ...end, isDurable });
   const rest = { link: { kind: "continues" }, ranges: listRanges(folder, whole, start), cursor: next, at } as const;
   return damagedAt === undefined ? rest : { ...rest, at: committedAt, damagedAt };
+}
+
+/** Whether a log of another name was written after this file, as when a start has changed `log_bin`. The later commits are only there. */
+async function hasGoneOnElsewhere(folder: string, newest: string): Promise<boolean> {
+  const readWriteTime = async (name: string) => (await withFile(folder, name, (file) => file.stat()))?.mtimeMs;
+  const writtenAt = (await readWriteTime(newest)) ?? Infinity;
+  for (const index of await listIndexes(folder)) {
+    if (index === `${baseOf(newest)}.index`) continue;
+    const otherWrittenAt = (await readWriteTime(await readNewestName(folder, index))) ?? -Infinity;
+    if (otherWrittenAt > writtenAt) return true;
+  }
+  return false;
 }
 
 /** The last one before any damage. `files` begin with that of `start`, and must reach the one named `newest`. */
@@ -189,8 +201,10 @@ export async function probeLogFiles(server: Server): Promise<boolean> {
   const folder = server.folder.onNode;
   for (const index of await listIndexes(folder)) {
     const newest = await readNewestName(folder, index);
+    // An index may outlast its files, and `isInUse` takes a missing one for a crashed one.
+    const isWritten = (await readBytes(folder, newest, inUseAt, 1))?.[0] === 1;
     // The server adds the next file to the index before it clears the mark of the last.
-    if ((await isInUse(folder, newest)) || (await readNewestName(folder, index)) !== newest) return true;
+    if (isWritten || (await readNewestName(folder, index)) !== newest) return true;
   }
   await noteLogOff(server, { removesFiles: false });
   return false;
