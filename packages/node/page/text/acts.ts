@@ -7,6 +7,7 @@ import type { AppCopyShown } from "@aether/core/internal/delivery/app-copy/shape
 import type { Serving } from "@aether/core/internal/delivery/application/serving";
 import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { unreadableText } from "@aether/core/internal/storage/backup/unreadable-text";
 import { listUndatedWarnings } from "@aether/core/internal/storage/database/undated-text";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import type { Tone } from "./tones.ts";
@@ -135,7 +136,7 @@ function describeJobs(id: string, jobs: readonly JobShown[]): JobAct {
     title: taskText(leading),
     state,
     at: Math.max(...jobs.map(({ requestedAt, endedAt }) => (state === "running" ? requestedAt : (endedAt ?? 0)))),
-    details: [...details, ...listUndatedWarnings(jobs)],
+    details: [...details, ...listUndatedWarnings(jobs), ...jobs.flatMap(({ outcome }) => unreadableText(outcome) ?? [])],
     ...(sum("totalBytes") > 0 && { part: sum("doneBytes") / sum("totalBytes") }),
     jobs,
     replacesData: ["restore", "rollback", "empty", "reclaim"].includes(leading.task.kind),

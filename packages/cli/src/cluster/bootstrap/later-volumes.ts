@@ -23,7 +23,7 @@ import { type Api, clientOf, once } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { requestJob, pollJob } from "../../storage/backup/api.ts";
-import { unreadableText } from "../../storage/backup/text.ts";
+import { unreadableText } from "@aether/core/internal/storage/backup/unreadable-text";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import { listAdoptedVolumes } from "./adopted-disks.ts";

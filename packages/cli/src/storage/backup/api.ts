@@ -14,7 +14,8 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow, thinOut } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
-import { adviseAfterFault, progressText, unreadableText } from "./text.ts";
+import { adviseAfterFault, progressText } from "./text.ts";
+import { unreadableText } from "@aether/core/internal/storage/backup/unreadable-text";
 import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
 

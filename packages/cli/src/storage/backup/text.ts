@@ -3,8 +3,7 @@ import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { consistencyText } from "@aether/core/internal/storage/backup/consistency-text";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
-import { sharedRepository } from "@aether/core/internal/storage/job/repository-names";
-import type { Backup, Outcome, Snapshot } from "@aether/core/internal/storage/job/shapes";
+import type { Backup, Snapshot } from "@aether/core/internal/storage/job/shapes";
 import { faultKindOf } from "@aether/core/internal/storage/job/state";
 import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
@@ -38,14 +37,6 @@ export function foreignText(foreign: readonly Backup[] = []): string | undefined
     newest &&
     `another volume with this id has left backup ${backupText(newest)}; only --backup ${shownBackupId(newest)} restores it`
   );
-}
-
-/** For the repositories that a list has passed over. */
-export function unreadableText({ unreadableRepositories }: Outcome): string | undefined {
-  const names = unreadableRepositories?.map((name) =>
-    name === sharedRepository ? "the repository at the address itself" : name,
-  );
-  return names && `the cluster's password does not open ${names.join(", ")}, so any backups there are left out`;
 }
 
 /** In a cluster that was rebuilt from before a rename, the application's own newest backups have a name that the cluster does not know. */

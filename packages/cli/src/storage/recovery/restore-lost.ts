@@ -22,7 +22,8 @@ import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../backup/api.ts";
-import { foreignText, newerForeignText, unreadableText } from "../backup/text.ts";
+import { foreignText, newerForeignText } from "../backup/text.ts";
+import { unreadableText } from "@aether/core/internal/storage/backup/unreadable-text";
 import { awaitJob, bringBack, type NotBack, reportRestored } from "./bring-back.ts";
 
 export interface RestoredData {

@@ -58,6 +58,12 @@ it("a restore that has succeeded says which writes its log could not date", () =
   ]);
 });
 
+it("a list that has succeeded names the repositories that it could not open", () => {
+  const outcome = { backups: [], unreadableRepositories: ["app.shop.2"] };
+  const [act] = listJobActs([job("db.0.data.0000000a", { task: { kind: "list", from: "db.0.data" }, outcome })]);
+  expect(act?.details).toContain("the cluster's password does not open app.shop.2, so any backups there are left out");
+});
+
 it("an act runs until its last job has ended", () => {
   const progress = { step: "restoring", doneBytes: 1_024, totalBytes: 4_096 };
   const jobs = [job("web.0.data.0000000a", {}), job("db.0.data.0000000a", { state: "running", endedAt: null, progress })];
