@@ -326,9 +326,9 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     await expect.poll(() => node.isIdleFor(4 * watchTimes.roundMs), soon).toBe(true);
   });
 
-  it.skipIf(!hasMariadb("10"))(
-    "of MariaDB is copied and bounded while it refuses the login, unless that log is off",
-    async () => {
+  it.skipIf(!hasMariadb("10")).for(["SIGTERM", "SIGKILL"] as const)(
+    "of MariaDB is copied and bounded while it refuses the login, unless that log is off since a %s",
+    async (signal) => {
       const source = new TestMariadb({ major: "10" });
       onTestFinished(() => source.close());
       await source.install();
@@ -344,7 +344,7 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
       await expect.poll(() => boundLog, soon).toHaveBeenCalled();
 
       await node.whileNoRoundRuns(async () => {
-        await source.stop();
+        await source.stop(signal);
         await source.start({ withLog: false });
         await source.sql("INSERT INTO shop.orders VALUES (1)");
       });

@@ -47,7 +47,8 @@ it.for([
 it("an index whose files were deleted is no sign that the server writes a log", async () => {
   const folder = makeFolder();
   writeLog(folder, "aether-bin", headWith(0));
-  writeLog(folder, "mysql-bin", headWith(1));
+  fs.writeFileSync(join(folder, "ibtmp1"), "");
+  writeLog(folder, "mysql-bin", headWith(1), Date.now() / 1_000 + 1);
   expect(await probe(folder)).toBe(true);
   fs.rmSync(join(folder, "mysql-bin.000001"));
   expect(await probe(folder)).toBe(false);

@@ -91,12 +91,10 @@ export async function readLogFiles(folder: string, cursor: string): Promise<LogR
 
 /** Whether a log of another name was written after this file, as when a start has changed `log_bin`. The later commits are only there. */
 async function hasGoneOnElsewhere(folder: string, newest: string): Promise<boolean> {
-  const readWriteTime = async (name: string) => (await withFile(folder, name, (file) => file.stat()))?.mtimeMs;
-  const writtenAt = (await readWriteTime(newest)) ?? Infinity;
+  const writtenAt = (await statFile(folder, newest))?.mtimeMs ?? Infinity;
   for (const index of await listIndexes(folder)) {
     if (index === `${baseOf(newest)}.index`) continue;
-    const otherWrittenAt = (await readWriteTime(await readNewestName(folder, index))) ?? -Infinity;
-    if (otherWrittenAt > writtenAt) return true;
+    if ((await readLogWriteTime(folder, index)) > writtenAt) return true;
   }
   return false;
 }
@@ -196,16 +194,15 @@ async function readStatus(server: Server): Promise<LogStatus | { readonly obstac
   return { ...position, isDurable: isDurable === "1", boundBytes, expirySeconds: Number(expirySeconds) };
 }
 
-/** Whether a server that refuses the login writes a log. If it does not, that is noted. */
+/**
+ * Whether a server that refuses the login writes a log. If it does not, that is noted. The mark of a file in use proves nothing, because a crash
+ * leaves it. But each start makes InnoDB's temporary tablespace anew, and then a file of the log (`srv_open_tmp_tablespace` in srv0start.cc).
+ */
 export async function probeLogFiles(server: Server): Promise<boolean> {
   const folder = server.folder.onNode;
-  for (const index of await listIndexes(folder)) {
-    const newest = await readNewestName(folder, index);
-    // An index may outlast its files, and `isInUse` takes a missing one for a crashed one.
-    const isWritten = (await readBytes(folder, newest, inUseAt, 1))?.[0] === 1;
-    // The server adds the next file to the index before it clears the mark of the last.
-    if (isWritten || (await readNewestName(folder, index)) !== newest) return true;
-  }
+  // A file system without times of creation gives 0.
+  const startedAt = (await statFile(folder, "ibtmp1"))?.birthtimeMs || Infinity;
+  for (const index of await listIndexes(folder)) if ((await readLogWriteTime(folder, index)) >= startedAt) return true;
   await noteLogOff(server, { removesFiles: false });
   return false;
 }
@@ -214,6 +211,14 @@ const listIndexes = async (folder: string) => (await readdir(folder)).filter((na
 
 /** The server adds a file to its index once that has its first events. */
 const readNewestName = async (folder: string, index: string) => basename(((await readText(folder, index)) ?? "").trimEnd());
+
+const statFile = (folder: string, name: string) => withFile(folder, name, (file) => file.stat());
+
+/** An index may outlast its files. Its log then counts as never written. */
+async function readLogWriteTime(folder: string, index: string): Promise<number> {
+  const newest = await readNewestName(folder, index);
+  return (await statFile(folder, newest))?.mtimeMs ?? -Infinity;
+}
 
 /** A server without a log purges none. So the files of Aether's own log go too, but only on the server's own word. */
 async function noteLogOff(server: Server, { removesFiles }: { readonly removesFiles: boolean }): Promise<void> {

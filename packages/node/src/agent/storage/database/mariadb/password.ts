@@ -11,10 +11,10 @@ import { findOption, listFileOptions, listServerOptions } from "./programs.ts";
 type Run = (sql: string) => Promise<string>;
 
 class Refusal extends Error {}
-class NoLogin extends Refusal {}
+class LoginRefusal extends Refusal {}
 
 const loginScript = embed(import.meta.url, "./login.sh");
-const refusals: Readonly<Record<number, typeof Refusal>> = { 65: Refusal, 77: NoLogin };
+const refusals: Readonly<Record<number, typeof Refusal>> = { 65: Refusal, 77: LoginRefusal };
 
 const sqlText = (value: string): string => `'${value.replaceAll(/['\\]/g, "$&$&")}'`;
 
@@ -25,7 +25,7 @@ export async function setPassword(server: Server, users: readonly string[], pass
   try {
     await setAsRoot(server, logIn(server, "root", root), users, password).catch(async (error: unknown) => {
       const user = own && (await readUser(server, own));
-      if (!(error instanceof NoLogin) || users.length > 1 || user === undefined || user !== users[0]) throw error;
+      if (!(error instanceof LoginRefusal) || users.length > 1 || user === undefined || user !== users[0]) throw error;
       await setAsUser(server, logIn(server, user, own), password);
     });
     return null;
