@@ -91,7 +91,7 @@ export function cancelJobsInTheWay(
 }
 
 /**
- * The jobs that a new task cancels. An instance runs one job at a time, and a restore must wait neither for a dead node nor for upkeep.
+ * The jobs that a new task cancels. Most jobs of an instance take turns, and a restore must wait neither for a dead node nor for upkeep.
  * So a restore, a rollback, and the list that precedes a restore cancel the instance's jobs on nodes that do not respond. A restore or a
  * rollback also cancels a running verification or drill. No task cancels a job that is still queued, or another restore or rollback.
  *

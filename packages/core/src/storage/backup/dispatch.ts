@@ -162,8 +162,8 @@ function dispatchFor(world: World, job: VolumeJob, volume: string): Dispatch {
 }
 
 /**
- * An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. An upkeep
- * lets others pass, because it may wait for its round. Drills come last.
+ * The jobs of an instance take turns, so that hooks do not overlap; `runsBeside` has the exceptions. Restores, and the lists that precede
+ * them, jump the queue. An upkeep lets others pass, because it may wait for its round. Drills come last.
  */
 function firstInLine(world: World, instance: string, task: JobTask): VolumeJob | undefined {
   const rank = ({ row }: VolumeJob): number => {
