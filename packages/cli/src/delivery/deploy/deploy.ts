@@ -35,7 +35,7 @@ import { checkRoutePasswords, followUndeployedRoutes, warnOfUnconfirmedProtectio
 import { followToConclusion, noteUncheckedServing, requireServing, type FinalCheck, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview, omitUnchanged } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
-import { changesNothing, planLines } from "./text.ts";
+import { changesConversion, planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { lookUpFullNames } from "../../base/names/lookup.ts";
@@ -99,7 +99,7 @@ export const run: Run = async (call, shell) => {
     };
     for (const missingName of plan.missing.map(await lookUpFullNames(connection.api, "workload", plan.missing)))
       shell.err(`note: ${missingName} is not in the blueprint, and runs on; to stop it: aether app remove ${missingName}\n`);
-    const conversion = changesNothing(plan) ? [] : listConversionLines(blueprint);
+    const conversion = changesConversion(plan) ? listConversionLines(blueprint) : [];
     const lines = [...conversion, ...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
     if (isDry) {
       printResult(call, shell, { ...result, preview }, blueprintText(omitUnchanged(preview, plan)) + stakesText(stakes) + lines);

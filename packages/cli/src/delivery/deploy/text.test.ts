@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { DeploymentShown, DeployPlan, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
 import { causesFirst, progressLines } from "./follow.ts";
-import { nextText, planLines, rollbackCommand, scaledText, stateText, stuckText } from "./text.ts";
+import { changesConversion, nextText, planLines, rollbackCommand, scaledText, stateText, stuckText } from "./text.ts";
 
 it("a plan names a change of the count", () => {
   const web = { name: "web", action: "release", deployment: "web.2", changes: [], total: 1, rollout: rolloutOf() } as const;
@@ -48,6 +48,16 @@ it("a plan says why another tag is no release", () => {
     planLines({ services: [{ ...web, changes }], replaced: [], missing: [], warnings: [] }, false)[0];
   expect(lineOf("imageTag", "version")).toContain("without a new release, because its image has the same digest as before;");
   expect(lineOf("routes")).toContain("without a new release;");
+});
+
+it.for([
+  { what: "a new service", totalBefore: null, changes: [], tells: true },
+  { what: "another bound file", totalBefore: 1, changes: ["assets", "version"], tells: true },
+  { what: "a variable or an image", totalBefore: 1, changes: ["environment", "image", "TITLE"], tells: false },
+])("a plan tells of a Compose file's binds and ports for $what: $tells", ({ totalBefore, changes, tells }) => {
+  const web = { name: "web", action: "release", deployment: "web.2", total: 1, rollout: rolloutOf() } as const;
+  const services = [{ ...web, totalBefore, changes }];
+  expect(changesConversion({ services, replaced: [], missing: [], warnings: [] })).toBe(tells);
 });
 
 it("scaling counts two releases apart", () => {

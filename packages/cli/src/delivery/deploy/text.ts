@@ -54,8 +54,18 @@ export const listUnchanged = ({
   ...jobs.filter(({ action }) => action === "none"),
 ];
 
-export const changesNothing = ({ services, jobs = [] }: DeployPlan): boolean =>
-  [...services, ...jobs].every(({ action }) => action === "none" || action === "under-way");
+/** The fields that the lines on a Compose file's conversion are about. */
+const convertedFields = new Set(["assets", "volumes", "ports", "routes", "health"]);
+
+/** Whether those lines may be news. Beside a changed variable or image, they would read as changes too. */
+export function changesConversion({ services, jobs = [] }: DeployPlan): boolean {
+  // A service without a stable release has nothing to differ from.
+  if (services.some(({ action, changes }) => action === "release" && changes.length === 0)) return true;
+  const changed = services.filter(({ action }) => action === "release" || action === "amend");
+  if (changed.some(({ changes }) => changes.some((field) => convertedFields.has(field)))) return true;
+  // The plan does not name the changed fields of a job.
+  return jobs.some(({ action }) => action !== "none" && action !== "remove");
+}
 
 /**
  * One entry for each rename, for each deployment that is rolled back to make way, then for each service, then for each job. In a dry run,
