@@ -1,9 +1,10 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
-import { explainNoNewest, findNamedSet, findWhole } from "@aether/core/internal/storage/backup/newest";
+import { findNamedSet, findWhole } from "@aether/core/internal/storage/backup/newest";
 import type { ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { readCatalog } from "../../storage/backup/api.ts";
 import { noBackup, parseSecond, parseSelector, takeReplay } from "../../storage/backup/choose.ts";
@@ -35,18 +36,19 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   if (found === undefined) {
     if (named !== undefined) await refuseBackupOfOneVolume(target, known, named);
     const last = known.backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
-    if (named === undefined && until === Infinity && last !== undefined)
-      throw new Failure(
-        exit.rejected,
-        explainNoNewest(name),
-        `name a time with --at, or one service as ${name}/SERVICE, or take the last all the same with --backup ${last.id}`,
-        "conflict",
-      );
+    if (named === undefined && until === Infinity && last !== undefined) throw refuseUndoingSet(name, last);
     const hint = `see what the retention rules have kept: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;
     throw noBackup(named === undefined ? `whole backup of ${name}` : `backup of ${name}`, selector, hint);
   }
   if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
   return found;
+}
+
+/** The list may show later backups, which lack some volumes. So the refusal names the one that it means. */
+function refuseUndoingSet(name: string, { id, at }: SetShown): Failure {
+  const message = `the last backup of all volumes of ${name}, ${id} of ${momentText(at)} UTC, would undo a restore that was made since`;
+  const hint = `name a time with --at, or one service as ${name}/SERVICE, or take it all the same with --backup ${id}`;
+  return new Failure(exit.rejected, message, hint, "conflict");
 }
 
 async function refuseBackupOfOneVolume({ api, name }: Target, { volumes }: SetsShown, named: string): Promise<void> {
