@@ -5,6 +5,7 @@
 import type { RestorationSummary } from "@aether/core/internal/cluster/backup-job/shapes";
 import type { AppCopyShown } from "@aether/core/internal/delivery/app-copy/shapes";
 import type { Serving } from "@aether/core/internal/delivery/application/serving";
+import { listCaveats } from "@aether/core/internal/delivery/application/serving-text";
 import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { unreadableText } from "@aether/core/internal/storage/backup/unreadable-text";
@@ -74,7 +75,8 @@ export function describeServing(serving: Serving | undefined, application: strin
     const state = isUnheard ? "may be down" : "does not serve now";
     return { ending: `has ended, but ${application ?? "something"} ${state}`, tone: "bad", lines };
   }
-  if (serving.state === "serves") return { ...outcomes.succeeded, lines: [`${application ?? "Every application"} serves`] };
+  if (serving.state === "serves")
+    return { ...outcomes.succeeded, lines: [`${application ?? "Every application"} serves`, ...listCaveats(serving)] };
   return {
     ...outcomes.succeeded,
     lines: application === undefined ? [] : [`${application} is stopped or in maintenance, wholly or in part`],

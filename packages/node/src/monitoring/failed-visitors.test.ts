@@ -72,6 +72,13 @@ it("a path that has failed before a change is named until somebody is served, bu
   expect(ask().untriedPaths).toBeUndefined();
 });
 
+it("a path is not named if a success was counted together with its errors, since that may have come after them", async () => {
+  const { site, ask } = await awaited();
+  await site.count({ requests: 4, errors: 3, failedPaths: ["/notes"] });
+  await site.release(shop(2));
+  expect(ask().untriedPaths).toBeUndefined();
+});
+
 it.each([
   ["a release without an interruption", (site: VisitedSite) => site.release(shop(2))],
   ["a repair of the database's password", async (site: VisitedSite) => site.apply(passwordRepair("db"))],

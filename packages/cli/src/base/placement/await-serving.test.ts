@@ -124,6 +124,6 @@ it("a success without a visitor names the path that has failed last, and that Ae
   const err = vi.fn<Shell["err"]>();
   await awaitServing({ call } as unknown as Api, { err } as unknown as Shell, {});
   expect(err.mock.calls.flat().join("")).toContain(
-    "nobody has tried /notes of notes/web since it failed; to be sure, repeat that request\n",
+    "/notes of notes/web has failed, and no request has succeeded since; to be sure, repeat that one\n",
   );
 });

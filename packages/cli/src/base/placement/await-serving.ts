@@ -1,8 +1,7 @@
 /** The end of every command that changes what runs: it waits until the members say that visitors are served, or tells what is down. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { Serving, ServingScope } from "@aether/core/internal/delivery/application/serving";
-import { pageText, type FrontPage } from "@aether/core/internal/delivery/routing/front-page";
-import { someOf } from "@aether/core/internal/kernel/text/some-of";
+import { listCaveats } from "@aether/core/internal/delivery/application/serving-text";
 import { clientOf, type Api } from "../context/api.ts";
 import { allItems, listRoute } from "../context/list-items.ts";
 import { Failure, exit } from "../terminal/failure.ts";
@@ -48,7 +47,6 @@ const failingMs = 30_000;
 /** An entrance may wait for a front page that hangs. */
 const visitMs = 30_000;
 const shownMax = 50;
-const shownPagesMax = 2;
 /** So many names fit into a query. */
 const namesMax = 100;
 
@@ -82,8 +80,7 @@ export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): 
     const { ending, hasWaited, success } = await poll(api, awaiting);
     shell.err(formatOutages(ending.down));
     if (hasWaited && ending.state === "serves" && awaiting.closingLine !== undefined) shell.err(`${awaiting.closingLine}\n`);
-    shell.err(formatAskedPages(success?.askedPages ?? []));
-    shell.err(formatUntriedPaths(success?.untriedPaths ?? []));
+    for (const caveat of success === undefined ? [] : listCaveats(success)) shell.err(`${printable(caveat)}\n`);
     return ending;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -176,26 +173,6 @@ function listAwaited(outages: readonly Outage[], unchanged: readonly Outage[]): 
     unchanged.some((earlier) => earlier.id === outage.id && failsRequests(earlier) === failsRequests(outage));
   const passing = outages.filter(({ outlook }) => outlook === "starting" || outlook === "failing");
   return passing.filter((outage) => !isUnchanged(outage) && !blockedApplications.has(outage.application ?? ""));
-}
-
-/** A front page may be static, and answer while every other request fails. */
-function formatAskedPages(pages: readonly FrontPage[]): string {
-  if (pages.length === 0) return "";
-  const answers = pages.map((page) => `${pageText(page)} (status ${page.status})`);
-  const asked = `too few visitors came just now, so Aether only sent a GET request to ${someOf(answers, shownPagesMax)}`;
-  const looksFailed = pages.some(({ status }) => status !== null && status >= 400);
-  const reason = looksFailed ? "; that counts as serving, because the program has answered, and not with a server error" : "";
-  return `${printable(asked)}${reason}\n`;
-}
-
-function formatUntriedPaths(paths: NonNullable<Serving["untriedPaths"]>): string {
-  const lines = paths.map(
-    ({ name, path }) => `nobody has tried ${path} of ${name} since it failed; to be sure, repeat that request`,
-  );
-  return lines
-    .slice(0, shownPagesMax)
-    .map((line) => `${printable(line)}\n`)
-    .join("");
 }
 
 function formatOutages(down: readonly Outage[]): string {

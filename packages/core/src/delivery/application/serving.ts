@@ -49,7 +49,7 @@ export interface Serving {
   readonly outages: readonly Outage[];
   /** Of the services that nobody has visited. Absent if there are none. */
   readonly askedPages?: readonly (FrontPage & { readonly service: string })[];
-  /** For each of these services, a path that has failed and that nobody has asked for since. Absent if there are none. */
+  /** For each of these services, a path that has failed, if no request has succeeded since. Absent if there are none. */
   readonly untriedPaths?: readonly { readonly name: string; readonly path: string }[];
 }
 

@@ -71,12 +71,19 @@ export function recallVisit(world: World, id: string, recent: RecentCounts, read
 export function keepFailedVisitors(world: World, id: string, visit: Visit, recent: RecentCounts): Visit {
   if (isConclusive(visit.visitors)) return visit;
   const counts = listRecent(id, recent);
-  const lastServed = counts.findIndex(({ traffic }) => traffic.errors === 0);
-  const unserved = lastServed < 0 ? counts : counts.slice(0, lastServed);
+  const unserved = listNewerThan(counts, ({ errors }) => errors === 0);
   const visitors = findFailures(world, id, unserved);
   if (visitors !== undefined) return { visitors, frontPages: [], isRemembered: true };
-  const failedPaths = joinPaths(visit.visitors.failedPaths, sumCounts(unserved).failedPaths);
+  // A count does not tell which of its requests came last. So any success in it may be the repetition of one that had failed.
+  const withoutSuccess = listNewerThan(counts, ({ requests, errors }) => requests > errors);
+  const failedPaths = joinPaths(visit.visitors.failedPaths, sumCounts(withoutSuccess).failedPaths);
   return { ...visit, visitors: { ...visit.visitors, failedPaths } };
+}
+
+/** The counts after the newest one that matches, or all. */
+function listNewerThan(counts: readonly CountedRequests[], matches: (traffic: Traffic) => boolean): readonly CountedRequests[] {
+  const at = counts.findIndex(({ traffic }) => matches(traffic));
+  return at < 0 ? counts : counts.slice(0, at);
 }
 
 /** Since a service has lacked another. The count with the first errors may have begun a round earlier, so its successes prove nothing. */

@@ -94,6 +94,16 @@ it("work that is done is a success only once the application serves, or is stopp
   expect([describeServing(undefined, "shop").tone, ...tones]).toEqual(["busy", "busy", "bad", "good", "good"]);
 });
 
+it("a success that rests on the front page says so, as the command does", () => {
+  const askedPages = [{ service: "web", host: "*", path: "/", status: 200 }];
+  const untriedPaths = [{ name: "shop/web", path: "/notes" }];
+  expect(describeServing({ state: "serves", outages: [], askedPages, untriedPaths }, "shop").lines).toEqual([
+    "shop serves",
+    expect.stringContaining("only sent a GET request to the front page"),
+    expect.stringContaining("/notes of shop/web has failed"),
+  ]);
+});
+
 it("an outage is not the outcome of an act that has served, or that ended long ago", () => {
   const [act] = listJobActs([job("db.0.data.0000000a", {})]);
   expect([60_000, hourMs / 2].map((now) => isFresh(act!, now))).toEqual([true, false]);

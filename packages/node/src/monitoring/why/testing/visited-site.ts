@@ -1,5 +1,6 @@
 /** A site whose service `web` has visitors, as the entrances count them. */
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { CountedRequests } from "@aether/core/internal/monitoring/health/failed-requests";
 import { stepMs } from "@aether/core/internal/monitoring/why/chain";
 import { PasswordChangeBegun, PasswordChangeEnded } from "@aether/core/internal/storage/password-change/events";
@@ -18,9 +19,13 @@ export class VisitedSite extends WhySite {
     return service === "web" ? { times: steps.map(([at]) => at), requests: sum("requests"), errors: sum("errors") } : undefined;
   };
 
-  async visit(requests: number, status: 200 | 500, path?: string): Promise<void> {
+  visit(requests: number, status: 200 | 500, path?: string): Promise<void> {
     const failures = status === 500 && { errors: requests, ...(path !== undefined && { failedPaths: [path] }) };
-    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, requests, ...failures } });
+    return this.count({ requests, ...failures });
+  }
+
+  async count(traffic: Partial<Traffic>): Promise<void> {
+    this.#counts.unshift({ since: this.clock.now(), traffic: { ...noTraffic, ...traffic } });
     await this.pass(1_000);
   }
 
