@@ -14,6 +14,8 @@ import type {
   ServiceShown,
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
+import type { ServiceRelease } from "@aether/core/internal/delivery/release/release";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { hasOldInstances, splitsVisitors } from "@aether/core/internal/delivery/application/traffic-split";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
@@ -54,8 +56,10 @@ export const listUnchanged = ({
   ...jobs.filter(({ action }) => action === "none"),
 ];
 
+type ReleaseField = keyof ServiceRelease | keyof Template | keyof NonNullable<Template["container"]>;
+
 /** The fields that the lines on a Compose file's conversion are about. */
-const convertedFields = new Set(["assets", "volumes", "ports", "routes", "health"]);
+const convertedFields: ReadonlySet<string> = new Set<ReleaseField>(["assets", "volumes", "ports", "routes", "health"]);
 
 /** Whether those lines may be news. Beside a changed variable or image, they would read as changes too. */
 export function changesConversion({ services, jobs = [] }: DeployPlan): boolean {
