@@ -1,10 +1,9 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
-import { findNamedSet, findWhole } from "@aether/core/internal/storage/backup/newest";
+import { explainUndoingSet, findNamedSet, findUndoingSet, findWhole } from "@aether/core/internal/storage/backup/newest";
 import type { ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { readCatalog } from "../../storage/backup/api.ts";
 import { noBackup, parseSecond, parseSelector, takeReplay } from "../../storage/backup/choose.ts";
@@ -35,8 +34,8 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   const found = pickWhole(known) ?? (named === undefined ? undefined : findNamedSet(known.backups, named));
   if (found === undefined) {
     if (named !== undefined) await refuseBackupOfOneVolume(target, known, named);
-    const last = known.backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
-    if (named === undefined && until === Infinity && last !== undefined) throw refuseUndoingSet(name, last);
+    const undoing = findUndoingSet(known.backups, named, until);
+    if (undoing !== undefined) throw refuseUndoingSet(name, undoing);
     const hint = `see what the retention rules have kept: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;
     throw noBackup(named === undefined ? `whole backup of ${name}` : `backup of ${name}`, selector, hint);
   }
@@ -44,11 +43,9 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   return found;
 }
 
-/** The list may show later backups, which lack some volumes. So the refusal names the one that it means. */
-function refuseUndoingSet(name: string, { id, at }: SetShown): Failure {
-  const message = `the last backup of all volumes of ${name}, ${id} of ${momentText(at)} UTC, would undo a restore that was made since`;
-  const hint = `name a time with --at, or one service as ${name}/SERVICE, or take it all the same with --backup ${id}`;
-  return new Failure(exit.rejected, message, hint, "conflict");
+function refuseUndoingSet(name: string, set: SetShown): Failure {
+  const hint = `name a time with --at, or one service as ${name}/SERVICE, or take it all the same with --backup ${set.id}`;
+  return new Failure(exit.rejected, explainUndoingSet(name, set), hint, "conflict");
 }
 
 async function refuseBackupOfOneVolume({ api, name }: Target, { volumes }: SetsShown, named: string): Promise<void> {

@@ -1,4 +1,5 @@
 /** Which backup "the newest" is, in lists that timeline.ts has marked. This file loads no schema, so the dashboard can import it. */
+import { secondText } from "../../kernel/text/day-text.ts";
 import type { Backup } from "../job/shapes.ts";
 import type { SetShown } from "./sets/shapes.ts";
 
@@ -40,9 +41,20 @@ export function findWhole(backups: readonly SetShown[], named: string | undefine
   return until === Infinity ? findNewestSet(own) : own.findLast(({ at }) => at <= until);
 }
 
-/** Why `name` has backups, and no newest one. Only those of a volume can be incomplete. */
-export function explainNoNewest(name: string, backups: readonly Pick<Backup, "isIncomplete">[] = []): string {
-  const undoes = "would undo a restore that was made since";
+/** The last whole set, if `findWhole` passes over it because it would undo a restore. */
+export function findUndoingSet(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
+  if (named !== undefined || until !== Infinity || findWhole(backups, named, until) !== undefined) return undefined;
+  return backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
+}
+
+const undoes = "would undo a restore that was made since";
+
+/** The list may show later backups, which lack some volumes. So the text names the one that it means. */
+export const explainUndoingSet = (name: string, { id, at }: SetShown): string =>
+  `the last backup of all volumes of ${name}, ${id} of ${secondText(at)}, ${undoes}`;
+
+/** Why a volume or a machine has backups, and no newest one. */
+export function explainNoNewest(name: string, backups: readonly Pick<Backup, "isIncomplete">[]): string {
   if (!backups.some(({ isIncomplete }) => isIncomplete)) return `each whole backup of ${name} ${undoes}`;
   return `each backup of ${name} lacks its dump${backups.every(({ isIncomplete }) => isIncomplete) ? "" : `, or ${undoes}`}`;
 }

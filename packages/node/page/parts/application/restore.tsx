@@ -1,6 +1,6 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { explainNoNewest, findWhole } from "@aether/core/internal/storage/backup/newest";
+import { explainUndoingSet, findUndoingSet, findWhole } from "@aether/core/internal/storage/backup/newest";
 import {
   describeMoments,
   explainGap,
@@ -129,14 +129,16 @@ async function readPlan({ name, backup, at, undo }: Props): Promise<Plan> {
 
 function chooseBackup(name: string, sets: SetsShown, backup: string | undefined, at: number | undefined): SetShown {
   // A backup that was made in the chosen second counts.
-  const found = findWhole(sets.backups, backup, at === undefined ? Infinity : at + 999);
+  const until = at === undefined ? Infinity : at + 999;
+  const found = findWhole(sets.backups, backup, until);
   if (found?.obstacle === null) return found;
   if (found !== undefined) throw failure(found.obstacle.message, found.obstacle.hint);
   if (sets.timePlan?.kind === "gap") throw failure(explainGap(sets.timePlan), "no backup is that old; choose another time");
-  if (backup === undefined && sets.backups.some(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined))
-    throw failure(explainNoNewest(name), "choose one on the application's page");
+  const undoing = findUndoingSet(sets.backups, backup, until);
+  if (undoing !== undefined) throw failure(explainUndoingSet(name, undoing), "choose a moment on the application's page");
   const refresh = aether`app backup list ${name} --refresh`;
-  throw failure(`no backup of ${name} is known`, `${hintAtFormerName(name, sets)}; to read the repository: ${refresh}`);
+  const message = `no backup of ${name}${at === undefined ? "" : " that old"} is known`;
+  throw failure(message, `${hintAtFormerName(name, sets, until)}; to read the repository: ${refresh}`);
 }
 
 export function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {
