@@ -7,7 +7,6 @@ import { PassThrough, Readable } from "node:stream";
 import { expect, it, onTestFinished } from "vitest";
 import type { Server } from "../engine.ts";
 import { probeLogFiles, readLogFiles } from "./binary-log.ts";
-import { inUseAt } from "./own-log.ts";
 
 const cursor = `aether-bin.000001 4 durable ${hash("sha256", "").slice(0, 16)}`;
 
@@ -23,7 +22,7 @@ function writeLog(folder: string, base: string, bytes: Uint8Array, writtenAtS = 
   fs.utimesSync(join(folder, `${base}.000001`), writtenAtS, writtenAtS);
 }
 
-const headWith = (mark: 0 | 1): Uint8Array => new Uint8Array(32).with(inUseAt, mark);
+const head = new Uint8Array(32);
 
 function probe(folder: string): Promise<boolean> {
   const exec = async () => ({ stdin: new PassThrough(), stdout: Readable.from([]), stderr: Readable.from([]), exited: 0 });
@@ -39,16 +38,16 @@ it.for([
   async ({ writtenAtS, link }) => {
     const folder = makeFolder();
     writeLog(folder, "aether-bin", new Uint8Array(4));
-    writeLog(folder, "mysql-bin", headWith(1), writtenAtS);
+    writeLog(folder, "mysql-bin", head, writtenAtS);
     expect((await readLogFiles(folder, cursor))?.link).toEqual(link);
   },
 );
 
 it("an index whose files were deleted is no sign that the server writes a log", async () => {
   const folder = makeFolder();
-  writeLog(folder, "aether-bin", headWith(0));
+  writeLog(folder, "aether-bin", head);
   fs.writeFileSync(join(folder, "ibtmp1"), "");
-  writeLog(folder, "mysql-bin", headWith(1), Date.now() / 1_000 + 1);
+  writeLog(folder, "mysql-bin", head, Date.now() / 1_000 + 1);
   expect(await probe(folder)).toBe(true);
   fs.rmSync(join(folder, "mysql-bin.000001"));
   expect(await probe(folder)).toBe(false);
