@@ -10,7 +10,8 @@ import type { SecretReference } from "../../config/references.ts";
 import type { World } from "../../kernel/world.ts";
 import type { LogTerms } from "../database/events.ts";
 import { databases } from "../database/state.ts";
-import { findOpened, repositoryKeyPath, repositoryOfKeyPath } from "./repository-names.ts";
+import { repositoryKeyPath, repositoryOfKeyPath } from "./repository-key-path.ts";
+import { findOpened } from "./repository-names.ts";
 import { defaultPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 /**

@@ -1,5 +1,4 @@
-/** The names of the repositories below the address of `[volume_backup]`. Each is a folder there. An agent imports this without a Schema. */
-import { digestOfVolume } from "./volume-digest.ts";
+/** The names of the repositories below the address of `[volume_backup]`. Each is a folder there. The agent and the dashboard import this. */
 
 /** Stands for the repository at the address itself, which all volumes share below feature level 9. */
 export const sharedRepository = "shared";
@@ -49,9 +48,3 @@ export const locateRepository = (address: string, name: string): string =>
   name === sharedRepository ? address : `${address.replace(/\/+$/, "")}/${name}`;
 
 export const repositoryOf = (backup: { readonly repository?: string }): string => backup.repository ?? sharedRepository;
-
-/** What a node asks a member for, in place of a secret's path. `password` is a reference to a secret. */
-export const repositoryKeyPath = (name: string, password: string): string =>
-  `aether-repository/${name}/${digestOfVolume(password)}`;
-
-export const repositoryOfKeyPath = (path: string): string => path.split("/")[1] ?? "";

@@ -9,7 +9,7 @@ import { databaseController } from "@aether/core/internal/storage/database/decid
 import { showDatabase } from "@aether/core/internal/storage/database/show";
 import { databases } from "@aether/core/internal/storage/database/state";
 import { databaseView } from "@aether/core/internal/storage/database/view";
-import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
+import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-key-path";
 import { isOpen, jobsOf } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { VolumeRestored } from "@aether/core/internal/storage/volume/events";

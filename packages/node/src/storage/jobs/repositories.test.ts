@@ -1,7 +1,7 @@
 /** Which keys a node gets below the address of `[volume_backup]`. repositories.process.test.ts of the agent runs the real restic. */
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
-import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
+import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-key-path";
 import { volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { backupRepository } from "@aether/core/internal/storage/backup/repositories/noun";
 import { backupRepositories } from "@aether/core/internal/storage/repository/state";

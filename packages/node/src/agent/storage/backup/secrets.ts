@@ -1,5 +1,5 @@
 /** A repository's secrets come from the node's file, else from a member. They are never stored. */
-import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
+import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-key-path";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { waitUntil } from "@aether/system/internal/wait";
