@@ -1,10 +1,10 @@
-/** Rollouts under real firmware, on one machine that the previous release installed. The tests build on each other. */
+/** Rollouts under real firmware, on one machine that an old release installed. The tests build on each other. */
 import { join } from "node:path";
 import type { RolloutFacts } from "@aether/core/internal/maintenance/rollout/protocol";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { labObstacle, Tutorial } from "../../metal/lab/testing/tutorial.ts";
 import { breakSystem, type Breakage } from "./testing/broken-systems.ts";
-import { installByPreviousRelease, readAgentLog, replaceAgent } from "./testing/released-machine.ts";
+import { installByOldRelease, readAgentLog, replaceAgent } from "./testing/released-machine.ts";
 import { until, WatchedMachine } from "./testing/watched-machine.ts";
 
 const trialStarts = /starting Boot\w+ "Aether trial"/;
@@ -12,7 +12,7 @@ const installed = /^as installed/;
 const good = /^release-2:/;
 
 // A boot takes half a minute, and several where the emulator gets a tenth of a core.
-describe.skipIf(labObstacle() !== null)("a machine that the previous release installed", { timeout: 3_000_000 }, () => {
+describe.skipIf(labObstacle() !== null)("a machine that an old release installed", { timeout: 3_000_000 }, () => {
   let page: Tutorial;
   let machine: WatchedMachine;
   let hasFailed = false;
@@ -58,7 +58,7 @@ describe.skipIf(labObstacle() !== null)("a machine that the previous release ins
 
   it("is installed", async () => {
     await page.bootstrap(1);
-    await installByPreviousRelease(page);
+    await installByOldRelease(page);
   });
 
   it("gets today's agent, and a workload with a volume", async () => {

@@ -107,7 +107,7 @@ function routingKeys(row: AgentRow): readonly string[] {
 }
 
 /** Its agent is too old to take orders. It keeps its work running, and can only be upgraded. */
-const isOutdated = (row: AgentRow): boolean => agentLifecycle(row) === "active" && isBelowFloor(row.report?.state.level);
+export const isOutdated = (row: AgentRow): boolean => agentLifecycle(row) === "active" && isBelowFloor(row.report?.state.level);
 
 export const agents: Table<
   AgentRow,

@@ -19,6 +19,7 @@
  * - Two holds wait for an operator: `clashHold` when two running installers have the machine's identity, and `duplicateHold` when
  *   another machine has a part of that identity.
  */
+import { isOutdated } from "../../cluster/agent/state.ts";
 import { nodeClasses } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { assign, type Assigned } from "./assignment.ts";
@@ -177,10 +178,19 @@ function advanceInstalled(tx: MachineTx): Wait | void {
   // A rescue is the only request that this phase takes. The deadline still applies to it until an installer runs.
   const wantsRescue = request !== null;
   if (wantsRescue && boot !== null) return enterRescue(tx);
+  const oldAgent = describeOldAgent(tx);
   if (isOverdue(tx))
-    return fail(tx, "agent-timeout", `its agent did not report within ${formatMinutes(machineTimes.firstBootMs)}`);
+    return fail(tx, "agent-timeout", oldAgent ?? `its agent did not report within ${formatMinutes(machineTimes.firstBootMs)}`);
   if (wantsRescue) return waitForImage(tx);
+  if (oldAgent !== null) return waitForOperator(oldAgent, "aether cluster upgrade");
   return { for: "it to boot from its disk, and its agent to report", next: command(tx, "rescue") };
+}
+
+/** An old system installs an old agent. That one takes no orders, so it never reports its machine. */
+function describeOldAgent(tx: MachineTx): string | null {
+  const agent = agentOf(tx);
+  if (agent === undefined || !isOutdated(agent)) return null;
+  return `its system has the agent of release ${agent.report?.state.version}, which is too old for this cluster`;
 }
 
 /** An active machine follows the drain of its node. No fault changes its phase: only an operator fails or reinstalls it. */

@@ -113,6 +113,26 @@ it("a system that never reports fails, and its key with it", () => {
   expect([box.row.failure?.reason, box.bootSystem()]).toEqual(["agent-timeout", "forbidden"]);
 });
 
+it("a machine whose system has too old an agent says so, and becomes active with a newer one", () => {
+  const { box } = pending();
+  box.carryOut();
+  box.bootSystem({ version: "0.7.0", level: 7 });
+  expect(box.shown).toMatchObject({
+    held: true,
+    waits: { for: expect.stringContaining("release 0.7.0"), next: "aether cluster upgrade" },
+  });
+  box.bootSystem();
+  expect(box.row.phase).toBe("active");
+});
+
+it("too old an agent is named as the cause when the first boot's time is up", () => {
+  const { bench, box } = pending();
+  box.carryOut();
+  box.bootSystem({ version: "0.7.0", level: 7 });
+  bench.pass(30 * minute);
+  expect(box.row.failure?.evidence).toContain("release 0.7.0");
+});
+
 it("an installer's words become one line", () => {
   const { box } = pending();
   box.start();

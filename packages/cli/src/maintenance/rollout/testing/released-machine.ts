@@ -7,6 +7,7 @@ import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
 import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/tool";
+import { exit } from "../../../base/terminal/failure.ts";
 import { waitFor } from "../../../base/terminal/wait.ts";
 import type { Tutorial } from "../../../metal/lab/testing/tutorial.ts";
 import { builtCommand } from "../../../testing/built-command.ts";
@@ -17,12 +18,15 @@ import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/
 /** Behind the first MiB and an ESP of 256 MiB. */
 const rootPartition = (page: Tutorial): string => `${page.disk("box1", "ssd")}?offset=${257 * 2 ** 20}`;
 
-export async function installByPreviousRelease(page: Tutorial): Promise<void> {
+/** The machine then waits for a newer agent. */
+export async function installByOldRelease(page: Tutorial): Promise<void> {
   const command = installReleaseWithNode(fifthFixture, join(page.shell.folder, "previous"));
   // A lab that sees one core gives its machine one. With two emulated ones on a busy computer, a kernel has spun for ever early in its boot.
   const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0";
   await page.run(`taskset -c ${core} ${quoted(process.execPath)} ${quoted(command)} lab up`);
-  await page.run("aether apply lab.toml --yes && aether lab wait --timeout 30m");
+  await page.run("aether apply lab.toml --yes");
+  const printed = await page.run("aether lab wait --timeout 30m", exit.notReady);
+  assert.match(printed.join("\n"), /agent of release 0\.5\.0, which is too old/);
 }
 
 /** `aether cluster upgrade --login root` does this by SSH, which does not reach into the lab. Nothing else on the disk changes. */
@@ -44,6 +48,7 @@ export async function replaceAgent(page: Tutorial): Promise<void> {
       ? { ready: null }
       : { waiting: JSON.stringify({ contact, agent }) };
   });
+  await page.run("aether lab wait");
 }
 
 /** The end of the agent's log, as far as the machine has written it to its disk. */

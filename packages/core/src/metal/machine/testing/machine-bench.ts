@@ -19,6 +19,12 @@ import { nextOrder, type NextOrder } from "../orders.ts";
 import type { MachineShown } from "../shapes.ts";
 import { showMachine } from "../show.ts";
 import { machines, type MachineRow } from "../state.ts";
+import { isBelowFloor } from "../../../old-data/floor.ts";
+
+interface AgentRelease {
+  readonly version: string;
+  readonly level: number;
+}
 
 export const minute = 60_000;
 export const sha = (text: string): string => hash("sha256", text);
@@ -220,25 +226,26 @@ export class Box {
   }
 
   /** The system boots, and its agent reports. */
-  bootSystem(): string {
+  bootSystem(release?: AgentRelease): string {
     this.#boot = this.#bench.draw().slice(0, 8);
     this.contact("lost");
     const node = this.row.assignment?.node ?? "none";
-    const result = this.report();
+    const result = this.report(release);
     const since = this.#bench.world.get(agents, node)?.row.handover ?? null;
     if (since !== null) this.#bench.do(CompleteHandover.of(node, { since }), member);
     return result;
   }
 
   /** The agent's receipts: it runs nothing, and obeys its duty. */
-  report(): string {
+  report(release?: AgentRelease): string {
     const node = this.row.assignment?.node ?? "none";
     const actor = { name: node, role: "agent" } as const;
     const stamp = { epoch: { generation: 1, index: this.#bench.world.index }, boot: this.#boot, sequence: ++this.#sequence };
     const obeys = this.#bench.world.get(agents, node)?.row.since.index ?? null;
-    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys, ...release };
     this.#bench.do(ReportAgent.of(node, { stamp, state }), actor);
     this.contact("reachable");
+    if (isBelowFloor(state.level)) return "ok";
     return outcome(
       this.#bench.do(
         commands.ReportMachine.of(this.name, { stamp, state: { ...this.file, facts: this.facts, fault: null } }),
