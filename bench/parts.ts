@@ -139,8 +139,8 @@ export const parts: readonly Part[] = [
   part({
     name: "startup",
     about: "a process, a container and a virtual machine beside the same command by hand; an agent's memory (needs QEMU)",
-    minutes: 3,
-    quickMinutes: 1.5,
+    minutes: 4,
+    quickMinutes: 2.5,
     scene: null,
     measure: measureStartup,
   }),

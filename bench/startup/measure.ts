@@ -1,7 +1,8 @@
 /**
  * The part `startup`. Aether's time runs from the moment that a node's supervisor gets the placement until the first output is in
  * the log. Then the same command line runs by hand, on the files that Aether has prepared. The first round loads the image, and
- * does not count. The container runs in an emulated guest, so only its ratio has a meaning.
+ * does not count. The container runs in an emulated guest, so only its ratio has a meaning. That guest's clock counts its instructions:
+ * by the wall clock, the same start takes from 3 to 8 s there.
  */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,6 +20,8 @@ import { realAgent } from "./real-agent.ts";
 const exec = promisify(execFile);
 const trial = join(import.meta.dirname, "trial.ts");
 const vmRecipe = join(import.meta.dirname, "../../fixtures/workloads/vm-image");
+/** An instruction takes 2 ns, and idle time is skipped. */
+const instructionClock = ["-icount", "shift=1,sleep=off"];
 const withinMs = { here: 35_000, inGuest: 60_000 };
 
 export async function measureStartup(stage: Stage): Promise<StartupData> {
@@ -28,7 +31,7 @@ export async function measureStartup(stage: Stage): Promise<StartupData> {
     agent: await step("a real agent", realAgent(stage)),
     kinds: {
       process: await timesOf("process", here("process", 5 * rounds)),
-      container: obstacle ?? (await timesOf("container", inGuest(rounds))),
+      container: obstacle ?? (await timesOf("container", inGuest(Math.min(rounds, 3)))),
       vm:
         obstacle ??
         (await timesOf(
@@ -62,7 +65,7 @@ async function inGuest(rounds: number): Promise<string> {
   let guest: Guest | undefined;
   try {
     buildExampleImage(join(folder, "image.tar"));
-    guest = await bootGuest({ folder, programs: [trial] });
+    guest = await bootGuest({ folder, programs: [trial], devices: instructionClock });
     const script = `TMPDIR=/var/tmp node ${agentNodeOptions.join(" ")} trial.mjs container ${rounds} ${withinMs.inGuest} /payload`;
     return await guest.run(script);
   } finally {

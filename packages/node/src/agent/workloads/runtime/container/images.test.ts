@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { dataDirOf, taskOf } from "../testing/task.ts";
 import { emptyView } from "../../../link/view.ts";
 import { keptImagesOf } from "../../tasks/view.ts";
@@ -54,4 +54,14 @@ it.each([
   onTestFinished(() => rmSync(dataDirOf(task), { recursive: true }));
   const store = { ...podmanImages, listIds: async () => "", pull: () => Promise.reject(new Error(said)) };
   await expect(new Images(dataDirOf(task), store).idOf(task)).rejects.toThrow(hint);
+});
+
+it("asks the engine about an image once, however many containers start from it", async () => {
+  const id = "d".repeat(64);
+  const task = taskOf({ kind: "container", image: { reference: `registry.example/web@sha256:${"a".repeat(64)}` } });
+  onTestFinished(() => rmSync(dataDirOf(task), { recursive: true }));
+  const describe = vi.fn<typeof podmanImages.describe>(async () => ({ id, processor: "amd64", config: {} }));
+  const images = new Images(dataDirOf(task), { ...podmanImages, listIds: async () => "", pull: async () => id, describe });
+  for (let start = 0; start < 3; start++) await images.describe(task);
+  expect(describe).toHaveBeenCalledOnce();
 });
