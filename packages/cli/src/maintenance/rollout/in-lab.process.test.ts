@@ -4,7 +4,7 @@ import type { RolloutFacts } from "@aether/core/internal/maintenance/rollout/pro
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { labObstacle, Tutorial } from "../../metal/lab/testing/tutorial.ts";
 import { breakSystem, type Breakage } from "./testing/broken-systems.ts";
-import { installByOldRelease, readAgentLog, replaceAgent } from "./testing/released-machine.ts";
+import { expectOldAgent, installByOldRelease, readAgentLog, replaceAgent } from "./testing/released-machine.ts";
 import { until, WatchedMachine } from "./testing/watched-machine.ts";
 
 const trialStarts = /starting Boot\w+ "Aether trial"/;
@@ -169,14 +169,16 @@ describe.skipIf(labObstacle() !== null)("a machine that an old release installed
     if (state === "completed" && step === "trial") await page.run("aether rollout rollback lab --yes");
   });
 
-  it("starts the rescue shell, and is reinstalled with a new system by the previous release's installer", async () => {
+  it("starts the rescue shell, and is reinstalled with a new system by the old release's installer", async () => {
     await page.run("aether workload remove diary --purge --volumes --yes");
     machine.clearConsole();
     await page.run("aether machine rescue lab-1");
     await machine.shows(/rescue#/);
     await page.run("aether machine rescue lab-1 --end && aether lab wait --timeout 30m");
     await page.run(`sed -i 's/artifact = "debian-lab"/artifact = "release-2"/' lab.toml && aether apply lab.toml --yes`);
-    await page.run("aether machine reinstall lab-1 --consent-wipe && aether lab wait --timeout 30m");
+    await page.run("aether machine reinstall lab-1 --consent-wipe");
+    await expectOldAgent(page);
+    await replaceAgent(page);
     expect(machine.boots.at(-1)).toBe("Aether");
     await page.run("aether run fixtures/workloads/diary.toml");
     expect(await inDiary("cat data/diary")).toBe("lab-1 runs release-2");
