@@ -187,6 +187,20 @@ it("a meter adds up what happened between readings, across a gap and a restart",
   expect([0.5, 0.95, 1].map((share) => latencyQuantileMs({ latency: [90, 0, 0, 9, 1] }, share))).toEqual([1, 5, 7]);
 });
 
+it("a meter names failed paths only with new errors, although an entrance remembers them for longer", () => {
+  const meter = new TrafficMeter("shop");
+  const pathsAfter = (requests: number, errors: number) => {
+    const side = { ...noTraffic, routing: "shop", side: "r1", series: "a", requests, errors, failedPaths: ["/cart"] };
+    return meter.advance([{ entrance: "e1", sides: [side] }]).get("r1")?.failedPaths;
+  };
+  expect([pathsAfter(1, 1), pathsAfter(2, 2), pathsAfter(3, 2), pathsAfter(3, 2)]).toEqual([
+    undefined,
+    ["/cart"],
+    undefined,
+    undefined,
+  ]);
+});
+
 describe("a host's certificate", () => {
   const sealed = { keyId: "0".repeat(16), data: "A".repeat(40) };
   const rowOf = () => bench.world.get(certificates, "shop.test")?.row as CertificateRow;

@@ -49,10 +49,16 @@ export class TrafficMeter {
           { ...(before ?? noTraffic), inFlight: 0, queued: 0, ...(before?.waiting !== undefined && { waiting: 0 }) },
           -1,
         );
-        sums.set(now.side, addTraffic(sums.get(now.side) ?? noTraffic, since));
+        sums.set(now.side, addTraffic(sums.get(now.side) ?? noTraffic, withoutOldPaths(since)));
       }
       this.#last.set(entrance, own);
     }
     return sums;
   }
+}
+
+/** An entrance names a failed path for a minute, also if its requests succeed again. */
+function withoutOldPaths(traffic: Traffic): Traffic {
+  const { failedPaths: _paths, ...counts } = traffic;
+  return traffic.errors > 0 ? traffic : counts;
 }
