@@ -481,6 +481,16 @@ describe("of two changes", () => {
     });
   });
 
+  it("services that were released together are no rivals for the blame", async () => {
+    const site = await serving();
+    await site.visit(1, 200);
+    await site.release(notes(2, 2));
+    await site.visit(5, 500);
+    const answer = await site.ask("shop");
+    expect(answer.undo).toContain("rollback shop");
+    expect(JSON.stringify(answer)).not.toContain("instead");
+  });
+
   it("a restore has an undo only while no other change is close", async () => {
     const ask = async (before: (site: NotesSite) => unknown) => {
       const site = await serving();
