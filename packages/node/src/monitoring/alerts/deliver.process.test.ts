@@ -84,6 +84,13 @@ describe("over HTTP", () => {
   });
 
   it.each([
+    ["webhook", "it answers with status 401; it was sent no token: give one with --token, or check the address"],
+    ["slack", "it answers with status 401; check the address"],
+  ] as const)("a refusal does not blame the token of a %s that has none", async (type, fault) => {
+    expect(await send({ type, url: `${hook.url}/status/401` })).toEqual({ arrived: false, fault });
+  });
+
+  it.each([
     [`${hook.url}/status/403?hidden`, "token", "it answers with status 403; check the token and what it may do"],
     [`${hook.url}/status/307?hidden`, "token", "it answers with status 307; redirects are not followed"],
     ["hidden", "token", "its address is no http:// or https:// URL"],

@@ -10,7 +10,7 @@ import { alertCommandTopic, commandMs, runAlertCommand } from "../../agent/monit
 import { version } from "../../base/process/version.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import type { Outcome } from "./courier.ts";
-import { requestsFor, type OutgoingRequest } from "./requests.ts";
+import { requestsFor, type HttpTarget, type OutgoingRequest } from "./requests.ts";
 
 export interface DeliveryParts {
   readonly node: string;
@@ -34,7 +34,7 @@ export async function deliver(
     else if (target.type === "email") {
       trustSystemAuthorities();
       return await (await import("./mail.ts")).sendMail(target, notification, attemptMs, signal);
-    } else for (const request of requestsFor(target, notification, Date.now())) await send(request, target.ca, signal);
+    } else for (const request of requestsFor(target, notification, Date.now())) await send(request, target, signal);
     return { arrived: true, fault: "" };
   } catch (error) {
     return { arrived: false, fault: errorText(error) };
@@ -52,11 +52,17 @@ async function withValues(target: Target, lookUp: DeliveryParts["lookUp"]): Prom
 }
 
 const statusHints: Readonly<Record<number, string>> = {
-  401: "check the token",
-  403: "check the token and what it may do",
   404: "check the address",
   429: "it limits the rate",
 };
+
+function hintAtStatus(status: number, target: HttpTarget): string | undefined {
+  if (status >= 300 && status < 400) return "redirects are not followed";
+  if (status !== 401 && status !== 403) return statusHints[status];
+  if ("token" in target) return status === 401 ? "check the token" : "check the token and what it may do";
+  // The other types have their key in the address.
+  return target.type === "webhook" ? "it was sent no token: give one with --token, or check the address" : "check the address";
+}
 
 const codeTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "the connection is refused",
@@ -66,16 +72,16 @@ const codeTexts: Readonly<Record<string, string>> = {
 };
 
 /** Redirects are not followed: credentials go only where an operator has sent them. */
-function send({ method, url, headers, body }: OutgoingRequest, ca: string | undefined, signal: AbortSignal): Promise<void> {
+function send({ method, url, headers, body }: OutgoingRequest, target: HttpTarget, signal: AbortSignal): Promise<void> {
   const address = URL.parse(url);
   if (address === null || !["http:", "https:"].includes(address.protocol))
     throw new Error("its address is no http:// or https:// URL");
-  const request = { method, headers: { ...headers, "user-agent": `aether/${version}` }, body, ca, signal };
+  const request = { method, headers: { ...headers, "user-agent": `aether/${version}` }, body, ca: target.ca, signal };
   return open(address, { ...request, withinMs: attemptMs, bytesMax: 0 }).then(
     (answer) => {
       answer.destroy();
       const code = answer.status;
-      const hint = code >= 300 && code < 400 ? "redirects are not followed" : statusHints[code];
+      const hint = hintAtStatus(code, target);
       if (code < 200 || code >= 300) throw new Error(`it answers with status ${code}${hint === undefined ? "" : `; ${hint}`}`);
     },
     (error: NodeJS.ErrnoException) => {
