@@ -21,7 +21,7 @@ export async function followChecklist(operator: Operator, { backup = "", reposit
   const lines = page.script("aether cluster apply").split("\n");
   expect(lines).toHaveLength(5);
   const keys = page.text.match(repository.startsWith("s3:") ? /^(password|\w+_key) = .*/gm : /^password = .*/gm) ?? [];
-  const policy = [`repository = "${repository}"`, ...keys, 'schedule = "30 2 29 2 *"'].join("\n");
+  const policy = [`repository = "${repository}"`, ...new Set(keys), 'schedule = "30 2 29 2 *"'].join("\n");
   const edited = readFileSync(operator.file, "utf8")
     .replace(/^\[backup\]$/m, (header) => `${header}\n${backup}`)
     .replace(/^\[volume_backup\]$/m, (header) => `${header}\n${policy}`);
