@@ -157,13 +157,13 @@ export function progressLines(isTerminal: boolean): (all: readonly Progressing[]
   };
 }
 
-/** What a deployment waits for comes and goes, and leads back to an earlier line. So each line is told once in each state. */
+/** What a deployment waits for comes and goes, and leads back to an earlier line. So each line is told once in each state, and never twice in a row. */
 function repeatFilter(): (deployment: Progressing) => boolean {
   const told = new Map<string, { readonly state: Progressing["state"]; readonly lines: readonly string[] }>();
   return (deployment) => {
     const { id, state } = deployment;
     const earlier = told.get(id);
-    const lines = earlier?.state === state ? earlier.lines : [];
+    const lines = earlier?.state === state ? earlier.lines : (earlier?.lines.slice(-1) ?? []);
     const line = waitLine(deployment);
     if (lines.includes(line)) return false;
     told.set(id, { state, lines: [...lines, line] });

@@ -128,6 +128,14 @@ it("progress tells each change of a service once, and a terminal the one that is
   );
 });
 
+it("a log tells the line of two states in a row once", () => {
+  const next = progressLines(false);
+  const log = new Array<string>();
+  for (const state of ["holding", "draining"]) next([at("web.1", state), at("api.1", "queued")], (line) => void log.push(line));
+  expect(log).toEqual(["release 1 of web is running"]);
+  expect(next([at("web.1", "draining"), at("api.1", "queued")], () => undefined)).toBe("release 1 of api is queued");
+});
+
 it("a log does not repeat a line to which a deployment returns, unless its state has changed between", () => {
   const next = progressLines(false);
   const log = new Array<string>();

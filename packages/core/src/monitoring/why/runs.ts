@@ -46,7 +46,7 @@ const harmlessMessages = new Set([
   "it unpacks its artifact",
   "it loads its image",
   "its init runs",
-  "it waits for the old instance to end",
+  "its node cleans up after the old instance",
   "it waits for an earlier placement to end",
 ]);
 

@@ -286,7 +286,7 @@ describe("orders", () => {
     expect([node.runs(), node.runs("b"), node.report("b")?.message]).toEqual([
       true,
       false,
-      "it waits for the old instance to end",
+      "its node cleans up after the old instance",
     ]);
     await pass(5_000);
     expect([node.runs(), node.runs("b")]).toEqual([false, true]);
@@ -297,7 +297,7 @@ describe("orders", () => {
     await node.show(placed(template));
     node.launch = forEver;
     await node.show({ "placement/a": { wanted: "ended" }, "placement/b": assignmentOf(template, { index: 9 }) });
-    expect(node.report("b")?.message).toBe("it waits for the old instance to end");
+    expect(node.report("b")?.message).toBe("its node cleans up after the old instance");
     await pass(15_000);
     expect(node.report("b")).toMatchObject({ phase: "starting", message: "" });
   });

@@ -29,7 +29,7 @@ import { TaskState } from "./task-state.ts";
 import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 
 export const retryMs = 5_000;
-const waitsForOldInstance = "it waits for the old instance to end";
+const cleansUpOldInstance = "its node cleans up after the old instance";
 
 export class TaskRunner {
   readonly #ports: WorkPorts;
@@ -175,12 +175,12 @@ export class TaskRunner {
   #waitForEarlierPlacement(assignment: Assignment): Step | undefined {
     if (!this.#node.isBlocked(this.#state.record.id, assignment)) return undefined;
     const fault = this.#node.earlierFault?.(assignment);
-    return () => this.#state.report({ message: `${waitsForOldInstance}${fault ? `: ${fault}` : ""}` });
+    return () => this.#state.report({ message: `${cleansUpOldInstance}${fault ? `: ${fault}` : ""}` });
   }
 
   /** A wait that is over must not stay in the report, where it would seem to be the cause of a slow start. */
   #prepare(assignment: NodeAssignment): Promise<void> {
-    if (this.#state.record.report.message.startsWith(waitsForOldInstance)) this.#state.report({ message: "" });
+    if (this.#state.record.report.message.startsWith(cleansUpOldInstance)) this.#state.report({ message: "" });
     return this.#starter.prepare(assignment);
   }
 
