@@ -12,7 +12,7 @@
  *    names it and there is no other suspect. Otherwise it is *likely*.
  * 6. Two rules come before all scores. A change after which a request has succeeded is no suspect, and remains a coincidence. And the
  *    subject's release that has not answered well yet, after one that did, ranks above every earlier change.
- * 7. A close runner-up is named, and the answer then has no undo that replaces data. A part of the same act is no runner-up.
+ * 7. With a close runner-up the answer has no undo that replaces data. The runner-up is named, unless it is a part of the same act.
  * 8. Most looks change nothing. One is a suspect only if the failure began with it. Otherwise it remains a coincidence, and no far weaker
  *    suspect takes its place.
  * 9. While a look ranks first and the nodes have not had time to report a fault, no cause is known.
@@ -115,9 +115,10 @@ function beganWith({ span }: Happening, { at }: Logged, onset: Onset): boolean {
 function withRunnerUp(explanation: Explanation, rivals: readonly Suspect[]): Explanation {
   const entry = rootOf(explanation)?.index;
   const roots = rivals.flatMap((rival) => (rival.isInstanceOrder === true ? [] : (rootOf(rival.explanation) ?? [])));
+  if (roots.length === 0) return explanation;
+  const cautious = withoutDataUndo(explanation);
   const runnerUp = roots.find(({ index }) => index === null || index !== entry);
-  if (runnerUp === undefined) return explanation;
-  return withNote(withoutDataUndo(explanation), `this may be the cause instead: ${runnerUp.text}`);
+  return runnerUp === undefined ? cautious : withNote(cautious, `this may be the cause instead: ${runnerUp.text}`);
 }
 
 const withoutDataUndo = (explanation: Explanation): Explanation =>

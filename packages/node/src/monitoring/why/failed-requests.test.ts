@@ -388,14 +388,17 @@ describe("of two changes", () => {
       await this.release(notes(this.releases.web, this.releases.db));
     }
 
-    restore(): void {
-      const id = `db.0.data.${String(this.world.index).padStart(8, "0")}`;
-      const task = { kind: "restore", from: "db.0.data", backup: "b359aec7" } as const;
-      const kept = { name: "before-restore-0000000a", volumes: ["db.0.data"] };
-      this.apply([
-        VolumeJobRequested.of(id, { task, tenant: null, dueAt: null }),
-        VolumeJobEnded.of(id, { state: "succeeded", outcome: { kept } }),
-      ]);
+    restore(volumes = ["db.0.data"]): void {
+      const events = volumes.flatMap((volume) => {
+        const id = `${volume}.${String(this.world.index).padStart(8, "0")}`;
+        const task = { kind: "restore", from: volume, backup: "b359aec7" } as const;
+        const kept = { name: "before-restore-0000000a", volumes: [volume] };
+        return [
+          VolumeJobRequested.of(id, { task, tenant: null, dueAt: null }),
+          VolumeJobEnded.of(id, { state: "succeeded", outcome: { kept } }),
+        ];
+      });
+      this.apply(events);
     }
   }
 
@@ -489,6 +492,17 @@ describe("of two changes", () => {
     const answer = await site.ask("shop");
     expect(answer.undo).toContain("rollback shop");
     expect(JSON.stringify(answer)).not.toContain("instead");
+  });
+
+  it("a restore of two volumes gets no undo of one of them", async () => {
+    const site = await serving();
+    await site.release(notes(1, 1).replace("volumes = [", 'volumes = [{ name = "files", path = "files", size = "8MiB" }, '));
+    await site.visit(1, 200);
+    site.restore(["db.0.data", "db.0.files"]);
+    await site.pass(20_000);
+    await site.visit(5, 500);
+    const { chain, undo } = await site.ask("shop");
+    expect([chain[1]?.text, undo]).toEqual([expect.stringContaining("was restored"), null]);
   });
 
   it("a restore has an undo only while no other change is close", async () => {
