@@ -113,7 +113,7 @@ it("a system that never reports fails, and its key with it", () => {
   expect([box.row.failure?.reason, box.bootSystem()]).toEqual(["agent-timeout", "forbidden"]);
 });
 
-it("a machine whose system has too old an agent says so, and becomes active with a newer one", () => {
+it("a machine that got too old an agent says so, and becomes active with a newer one", () => {
   const { box } = pending();
   box.carryOut();
   box.bootSystem({ version: "0.7.0", level: 7 });
