@@ -157,7 +157,10 @@ export function progressLines(isTerminal: boolean): (all: readonly Progressing[]
   };
 }
 
-/** What a deployment waits for comes and goes, and leads back to an earlier line. So each line is told once in each state, and never twice in a row. */
+/**
+ * What a deployment waits for comes and goes, and leads back to an earlier line. So each line is told once in each state, and never twice
+ * in a row.
+ */
 function repeatFilter(): (deployment: Progressing) => boolean {
   const told = new Map<string, { readonly state: Progressing["state"]; readonly lines: readonly string[] }>();
   return (deployment) => {

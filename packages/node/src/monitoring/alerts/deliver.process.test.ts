@@ -84,10 +84,12 @@ describe("over HTTP", () => {
   });
 
   it.each([
-    ["webhook", "it answers with status 401; it was sent no token: give one with --token, or check the address"],
-    ["slack", "it answers with status 401; check the address"],
-  ] as const)("a refusal does not blame the token of a %s that has none", async (type, fault) => {
-    expect(await send({ type, url: `${hook.url}/status/401` })).toEqual({ arrived: false, fault });
+    [{ type: "webhook" }, "it was sent no token: give one with --token, or check the address"],
+    [{ type: "webhook", secret: secret("key") }, "check the secret that signs its requests"],
+    [{ type: "slack" }, "check the address"],
+  ] as const)("a refusal blames no token where there is none (%#)", async (target, hint) => {
+    const fault = `it answers with status 401; ${hint}`;
+    expect(await send({ ...target, url: `${hook.url}/status/401` })).toEqual({ arrived: false, fault });
   });
 
   it.each([

@@ -60,6 +60,7 @@ function hintAtStatus(status: number, target: HttpTarget): string | undefined {
   if (status >= 300 && status < 400) return "redirects are not followed";
   if (status !== 401 && status !== 403) return statusHints[status];
   if ("token" in target) return status === 401 ? "check the token" : "check the token and what it may do";
+  if ("secret" in target) return "check the secret that signs its requests";
   // The other types have their key in the address.
   return target.type === "webhook" ? "it was sent no token: give one with --token, or check the address" : "check the address";
 }
