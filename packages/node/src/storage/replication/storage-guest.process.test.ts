@@ -52,6 +52,8 @@ describe.skipIf(guestObstacle() !== null || !existsSync("/usr/bin/restic"))(
     beforeAll(async () => {
       folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
       symlinkSync("/usr/bin/restic", join(folder, "restic"));
+      // A folder's snapshot in passes needs GNU tar, and the guest has BusyBox's.
+      symlinkSync("/usr/bin/tar", join(folder, "tar"));
       symlinkSync(await openZfsArchive(), join(folder, "openzfs.tar"));
       guest = await bootGuest({ folder, programs: [join(import.meta.dirname, "testing/storage-stories.ts")], scriptSecondsMax });
       await guest.run(makePools);

@@ -1,7 +1,7 @@
 # Debian 13 with what Ubuntu Server brings: AppArmor, needrestart in automatic mode, ufw and the Rust coreutils. It is not Ubuntu.
 release=trixie
 packages="apparmor needrestart ufw rust-coreutils nftables wireguard-tools conntrack busybox
-  podman crun catatonit docker.io docker-cli haproxy restic rsync xfsprogs"
+  podman crun catatonit docker.io docker-cli haproxy restic rsync xfsprogs libatomic1"
 
 finish() {
   hasten

@@ -1,6 +1,7 @@
 # Debian 13 with SELinux enforcing and firewalld. Its policy is Debian's, and not the one of RHEL.
 release=trixie
-packages="selinux-policy-default firewalld nftables wireguard-tools conntrack busybox podman crun catatonit haproxy restic rsync xfsprogs"
+packages="selinux-policy-default firewalld nftables wireguard-tools conntrack busybox
+  podman crun catatonit haproxy restic rsync xfsprogs libatomic1"
 
 finish() {
   hasten
