@@ -190,8 +190,8 @@ it("a meter adds up what happened between readings, across a gap and a restart",
 it("a meter names failed paths only with new errors, although an entrance remembers them for longer", () => {
   const meter = new TrafficMeter("shop");
   const pathsAfter = (requests: number, errors: number) => {
-    const side = { ...noTraffic, routing: "shop", side: "r1", series: "a", requests, errors, failedPaths: ["/cart"] };
-    return meter.advance([{ entrance: "e1", sides: [side] }]).get("r1")?.failedPaths;
+    const read = { ...noTraffic, routing: "shop", side: "r1", series: "a", requests, errors, failedPaths: ["/cart"] };
+    return meter.advance([{ entrance: "e1", sides: [read] }]).get("r1")?.failedPaths;
   };
   expect([pathsAfter(1, 1), pathsAfter(2, 2), pathsAfter(3, 2), pathsAfter(3, 2)]).toEqual([
     undefined,
