@@ -49,7 +49,7 @@ it("offers the newest seconds only while the node of each database can copy them
   const window = [{ from: hour(0), until: hour(1) }];
   const current = { window, restFrom: "n1" };
   const text = formatWindow(window, "", hour(2), [current, current]);
-  expect(text).toMatch(/#] now\n.*\n {2}any second {2}since then: .* the log from n1\nto return/);
+  expect(text).toMatch(/#] now\n {2}any second .* 00:00:00 to now\nfor a time after .* 01:00:00, .* the log from n1\nto return/);
   const afterGap = { ...current, window: [...window, { from: hour(1.5), until: hour(1.6) }] };
   for (const other of [{ window }, afterGap])
     expect(formatWindow(window, "", hour(2), [current, other])).toContain("not confirmed yet");

@@ -32,8 +32,10 @@ export function formatWindow(
     .map(({ label, from, until }) => `  ${label.padEnd(12)}${momentText(from)} to ${momentText(until)}`);
   const rest = end > last.until ? [{ from: last.until, until: end }] : [];
   const nodes = listNodesWithRest(logs, last.until);
-  if (rest.length > 0 && nodes.length > 0)
-    lines.push(`  any second  since then: a restore first copies the newest part of the log from ${nodes.join(" and ")}`);
+  if (rest.length > 0 && nodes.length > 0) {
+    lines[lines.length - 1] = `  any second  ${momentText(last.from)} to now`;
+    lines.push(`for a time after ${momentText(last.until)}, a restore first copies the log from ${nodes.join(" and ")}`);
+  }
   // The log of a node that is silent or behind may still arrive, so that is no gap.
   const uncopied = nodes.length === 0 ? rest : [];
   lines.push(...uncopied.map(({ from }) => `  not confirmed yet: the time since ${momentText(from)}`));
