@@ -37,6 +37,13 @@ it("the note of the worst case names the volume that loses data", () => {
   ]);
 });
 
+it("the note of the worst case does not pass for the only risk", () => {
+  const losses = [lossOf("n1", { ...shop, dataSince: 90_000 }), lossOf("n2", shop, shop), lossOf("n3")];
+  expect(describeWorstCase({ at: 100_000, applications: ["shop"], losses, untried: [] })).toEqual([
+    expect.stringMatching(/^if n2 dies, .*; the loss of n1 does harm too; see:/),
+  ]);
+});
+
 it.each([
   ["shop/web needs shop/db; shop/db does not serve now", { isDownAlready: true } as const, ""],
   ["shop/db loses its primary", {}, ", and has an unknown downtime, because shop/db loses its primary"],

@@ -1,4 +1,5 @@
 /** The note of `aether health` about the node whose loss would do most harm. */
+import { someOf } from "@aether/core/internal/kernel/text/some-of";
 import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import type { Outcome, Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
 import {
@@ -28,13 +29,16 @@ export async function withWorstCase({ api }: Connection, verdict: Verdict): Prom
 }
 
 export function describeWorstCase({ losses, untried, at }: Rehearsal): readonly string[] {
-  const [worst] = losses
+  const [worst, ...others] = losses
     .flatMap(({ nodes, outcomes }) => outcomes.map((outcome) => ({ ...outcome, node: nodes.join(" ") })))
     .filter(({ verdict }) => verdict !== "serves" && verdict !== "unknown")
     .toSorted(worstOutcomeFirst);
   if (worst === undefined) return [];
   const doubt = untried.length === 0 ? "" : " (not all nodes were tried)";
-  return [`if ${worst.node} dies, ${worst.application} ${describeOutcome(worst, at)}${doubt}; see: aether cluster rehearse`];
+  const otherNodes = [...new Set(others.map(({ node }) => node))].filter((node) => node !== worst.node);
+  const more = otherNodes.length === 0 ? "" : `; the loss of ${someOf(otherNodes, 3)} does harm too`;
+  const harm = `${worst.application} ${describeOutcome(worst, at)}`;
+  return [`if ${worst.node} dies, ${harm}${doubt}${more}; see: aether cluster rehearse`];
 }
 
 function describeOutcome(outcome: Outcome, now: number): string {
