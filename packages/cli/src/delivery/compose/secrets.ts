@@ -87,8 +87,8 @@ export async function refuseNewPasswords(api: Api, offers: readonly StoredSecret
     throw new Failure(
       exit.rejected,
       `the project has a new value for the secret ${name}, and ${database.service} would keep the earlier one as its password`,
-      `give it the new password first, and try again: ${database.command}; ` +
-        `if it has that already: aether secret set ${name} - --force`,
+      `if the new value is a mistake, put the earlier one back; otherwise first type it into: ${database.command}; ` +
+        `if the database has it already: aether secret set ${name} - --force`,
     );
   }
 }
