@@ -4,7 +4,7 @@ import type { RolloutFacts } from "@aether/core/internal/maintenance/rollout/pro
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { labObstacle, Tutorial } from "../../metal/lab/testing/tutorial.ts";
 import { breakSystem, type Breakage } from "./testing/broken-systems.ts";
-import { expectOldAgent, installByOldRelease, readAgentLog, replaceAgent } from "./testing/released-machine.ts";
+import { installByOldRelease, readAgentLog, replaceAgent } from "./testing/released-machine.ts";
 import { until, WatchedMachine } from "./testing/watched-machine.ts";
 
 const trialStarts = /starting Boot\w+ "Aether trial"/;
@@ -176,9 +176,7 @@ describe.skipIf(labObstacle() !== null)("a machine that an old release installed
     await machine.shows(/rescue#/);
     await page.run("aether machine rescue lab-1 --end && aether lab wait --timeout 30m");
     await page.run(`sed -i 's/artifact = "debian-lab"/artifact = "release-2"/' lab.toml && aether apply lab.toml --yes`);
-    await page.run("aether machine reinstall lab-1 --consent-wipe");
-    await expectOldAgent(page);
-    await replaceAgent(page);
+    await page.run("aether machine reinstall lab-1 --consent-wipe && aether lab wait --timeout 30m");
     expect(machine.boots.at(-1)).toBe("Aether");
     await page.run("aether run fixtures/workloads/diary.toml");
     expect(await inDiary("cat data/diary")).toBe("lab-1 runs release-2");

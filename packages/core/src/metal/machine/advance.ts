@@ -186,11 +186,11 @@ function advanceInstalled(tx: MachineTx): Wait | void {
   return { for: "it to boot from its disk, and its agent to report", next: command(tx, "rescue") };
 }
 
-/** An old installer image brings an old agent, whichever system it installs. That agent takes no orders, so it never reports its machine. */
+/** The agent comes with the system, or beside a cloud image from the installer. An old one takes no orders, so it never reports its machine. */
 function describeOldAgent(tx: MachineTx): string | null {
   const agent = agentOf(tx);
   if (agent === undefined || !isOutdated(agent)) return null;
-  return `its installer image has brought the agent of release ${agent.report?.state.version}, which is too old for this cluster`;
+  return `it was installed with the agent of release ${agent.report?.state.version}, which is too old for this cluster`;
 }
 
 /** An active machine follows the drain of its node. No fault changes its phase: only an operator fails or reinstalls it. */

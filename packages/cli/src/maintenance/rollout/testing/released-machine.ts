@@ -19,17 +19,13 @@ import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/
 const rootPartition = (page: Tutorial): string => `${page.disk("box1", "ssd")}?offset=${257 * 2 ** 20}`;
 const nodeLibrary = "/usr/lib/x86_64-linux-gnu/libatomic.so.1";
 
+/** The machine then waits for a newer agent. */
 export async function installByOldRelease(page: Tutorial): Promise<void> {
   const command = installReleaseWithNode(fifthFixture, join(page.shell.folder, "previous"));
   // A lab that sees one core gives its machine one. With two emulated ones on a busy computer, a kernel has spun for ever early in its boot.
   const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0";
   await page.run(`taskset -c ${core} ${quoted(process.execPath)} ${quoted(command)} lab up`);
   await page.run("aether apply lab.toml --yes");
-  await expectOldAgent(page);
-}
-
-/** An installer brings the agent of its own release, whichever system it installs. */
-export async function expectOldAgent(page: Tutorial): Promise<void> {
   const printed = await page.run("aether lab wait --timeout 30m", exit.notReady);
   assert.match(printed.join("\n"), /agent of release 0\.5\.0, which is too old/);
 }
